@@ -7,6 +7,7 @@ import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
 import { stringMatcherSchema } from './string-matcher-schema.ts';
 import { healthCheckSchema } from './health-check-schema.ts';
+import { memoryCacheSchema } from './memory-cache-schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
@@ -96,13 +97,6 @@ const requestMatcherSchema = z
   })
   .meta({ description: 'Requests that a candidate pool handles.' });
 
-const memoryCacheSchema = z.strictObject({
-  expiration: durationField('Lifetime of a cached response.'),
-  maxEntryBytes: integer('Maximum size in bytes of a response body to cache.', 1, bytes),
-  codes: list(statusCode('A status code.'), 500, 'Status codes of responses to cache.'),
-  methods: methodList('Request methods whose responses are cached.'),
-});
-
 const serviceRefSchema = z.strictObject({
   name: requiredText('Name of the Service.', 253),
   port: z
@@ -146,7 +140,7 @@ export const poolSchema = z
       500,
       'Status codes that count as failures, with result `failureCode`. Empty means 500 and above.',
     ).default([]),
-    memoryCache: memoryCacheSchema.meta({ description: 'Caches responses in memory.', inactive: true }).optional(),
+    memoryCache: memoryCacheSchema.optional(),
     serverMaxBodySize: integer(
       'Maximum response body size in bytes. 0 or absent uses the limit of the filter; a negative value disables the limit.',
       -1 * bytes,
