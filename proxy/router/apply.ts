@@ -1,6 +1,6 @@
-// Changes a request as its route says, before the pipeline sees it: `setHeaders` first, with values of the request as
-// it came, then `rewriteTarget`. The query stays. A rewritten path is built from the decoded text that was compared
-// (for a prefix: from the raw bytes behind it) and escaped, so what upstream reads is what was decided on.
+// Applies a route's changes to a request before the pipeline runs: first `setHeaders`, using the original request, then
+// `rewriteTarget`. The query is kept. A rewritten path is built from the decoded text that matched (for a prefix, from
+// the raw bytes after it) and then escaped, so the upstream sees the path that was routed.
 
 import type { Peer, RequestHead } from '#proxy/exchange/exchange.ts';
 import { renderTemplate } from './header-template.ts';
@@ -8,9 +8,9 @@ import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/re
 import type { RouteMatch } from './route-match.ts';
 import type { CompiledPath } from './rule.ts';
 
-/** Of whom the request came; an exchange is one. */
+/** The origin of a request. An exchange satisfies this interface. */
 export interface Client {
-  /** Of HTTP. */
+  /** HTTP version. */
   readonly version: string;
   readonly peer: Pick<Peer, 'tls'>;
 }
@@ -28,7 +28,7 @@ export function applyRoute<T>(match: RouteMatch<T>, request: RequestHead, realIp
 
 function setHeaders<T>(match: RouteMatch<T>, path: CompiledPath<T>, scope: Parameters<typeof renderTemplate>[1]): void {
   const { head } = scope;
-  // All values are taken before any is set, so that their order in the object does not matter.
+  // Evaluate all values before setting any, so that their order in the object does not matter.
   const values = path.setters.map(({ parts }) => (parts === null ? null : renderTemplate(parts, scope)));
   for (const [i, { name, lower }] of path.setters.entries()) {
     const value = values[i] ?? null;
@@ -44,7 +44,7 @@ function rewritten<T>(match: RouteMatch<T>, path: CompiledPath<T>, target: strin
   const { text } = match;
   const { rewriteTarget } = path;
   if (match.owner?.content.semantics === 'longest') return rewrittenByElements(path, text, target) + query;
-  // Easegress's order, whichever of several fields let the request in.
+  // Use Easegress's precedence, regardless of which path field matched.
   if (path.exact !== '' && path.exact === text) return escapePath(rewriteTarget) + query;
   if (path.prefix !== '' && text.startsWith(path.prefix)) {
     return escapePath(rewriteTarget) + rawRest(rawPathOf(target), path.prefixBytes) + query;
@@ -53,7 +53,7 @@ function rewritten<T>(match: RouteMatch<T>, path: CompiledPath<T>, target: strin
   return escapePath(path.regexp.replaceAll(text, rewriteTarget)) + query;
 }
 
-/** What lies below a prefix comes to lie below the target, with one slash between, wherever either has one. */
+/** Joins the target and the rest of the path, with a single slash between them if either has one. */
 function rewrittenByElements<T>({ rewriteTarget, prefix }: CompiledPath<T>, text: string, target: string): string {
   const bare = prefix.endsWith('/') ? prefix.slice(0, -1) : prefix;
   if (text.length <= bare.length || !text.startsWith(`${bare}/`) || prefix === '') return escapePath(rewriteTarget);

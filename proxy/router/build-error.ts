@@ -12,7 +12,7 @@ export class RouterBuildError extends Error {
   }
 }
 
-/** Runs `build`; whatever it throws because of its input becomes a RouterBuildError at `path`. */
+/** Runs `build` and rethrows input errors as a RouterBuildError at `path`. */
 export function buildAt<R>(unit: string, path: string, build: () => R): R {
   try {
     return build();

@@ -1,4 +1,4 @@
-// What a pattern captured. Few, so a look-up is a walk.
+// Values captured by a path pattern. There are few, so lookups are linear.
 
 export class Captures {
   readonly names: readonly string[];

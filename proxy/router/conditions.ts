@@ -1,6 +1,6 @@
-// Header and query conditions of a path. Easegress's meaning, kept: only the first value counts, a missing one is the
-// empty string; with match-all every entry must hold, and in each both `values` and `regexp` when both are stated;
-// without, one entry is enough, even across different headers.
+// Header and query conditions of a path, with Easegress's semantics. Only the first value counts, and a missing value
+// is the empty string. With match-all, every entry must match, on both `values` and `regexp` if both are set. Otherwise
+// one matching entry is enough, even across different headers.
 
 import { type Regexp, compile } from '#proxy/primitives/regexp.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';

@@ -1,20 +1,19 @@
-// Reads Forwarded (RFC 7239 4): what each proxy says of the one before it. What is not written as
-// the RFC has it says nothing at all, because nobody can tell where a stranger's part of it ends. It believes nobody;
-// whose elements count is the caller's part.
+// Parses the Forwarded header (RFC 7239 4). A malformed header is ignored entirely, because there is no way to tell
+// where its untrusted part ends. The caller decides which elements to trust.
 
 import type { CidrSet } from '#proxy/primitives/ip.ts';
 import { nodeAddress } from './stated-address.ts';
 
 export interface ForwardedElement {
-  /** Address in `for`, without its port; `` = unknown, hidden behind a word of its own, or not said. */
+  /** Address in `for`, without its port. Empty if it is unknown, obfuscated or missing. */
   address: string;
-  /** As it stands there, in lower case. */
+  /** As received, in lower case. */
   proto: string;
 }
 
 export const maxElements = 64;
 
-/** null = malformed, or too long to be true. */
+/** Returns null if the header is malformed or implausibly long. */
 export function readForwarded(text: string): ForwardedElement[] | null {
   const elements: ForwardedElement[] = [];
   const cursor = { text, at: 0 };
@@ -39,12 +38,12 @@ export function readForwarded(text: string): ForwardedElement[] | null {
   }
 }
 
-/** From the right: the first whose address no trusted proxy has, as far as addresses are told. */
+/** Finds the rightmost element that is not a trusted proxy. The search stops at an element without an address. */
 export function nearestElement(elements: readonly ForwardedElement[], trusted: CidrSet): ForwardedElement | null {
   let nearest: ForwardedElement | null = null;
   for (let i = elements.length - 1; i >= 0; i--) {
     const element = elements[i] as ForwardedElement;
-    // Nobody can say who stands beyond somebody without an address.
+    // Elements to the left of an unidentified hop cannot be trusted.
     if (element.address === '') return nearest;
     nearest = element;
     if (!trusted.has(element.address)) return nearest;
@@ -74,7 +73,7 @@ function readToken(cursor: Cursor): string {
   return cursor.text.slice(from, cursor.at);
 }
 
-/** null when it has no end. */
+/** Returns null if the value is unterminated. */
 function readQuoted(cursor: Cursor): string | null {
   const { text } = cursor;
   let value = '';

@@ -1,7 +1,7 @@
-// What is told upstream about where a request came from: X-Forwarded-For, -Proto, -Host, -Port, and Forwarded (RFC 7239)
-// with the same facts; and the request's id, where ids are given. They are always written. What a peer says about itself or others stays only when the peer is trusted
-// (it is then added to); of anybody else every field of this kind goes, also those that nobody writes here: an upstream
-// that believes them believes the gateway.
+// Tells the upstream where a request came from. X-Forwarded-For, -Proto, -Host, -Port and Forwarded (RFC 7239) are
+// always written; the request ID is written if enabled. Values from a trusted peer are kept and extended. From any
+// other peer, all forwarding headers are removed, including those we never write, because upstreams assume that the
+// gateway set them.
 
 import type { Scheme } from '#proxy/exchange/exchange.ts';
 import { type HeaderList, sameName } from '#proxy/exchange/headers.ts';
@@ -9,14 +9,14 @@ import { type CidrSet, ipVersion } from '#proxy/primitives/ip.ts';
 import { maxElements, readForwarded } from './forwarded-elements.ts';
 import { nodeAddress, statedAddress } from './stated-address.ts';
 
-/** One step of a request's way: who handed it to us, and what for. */
+/** One hop of a request: the peer that sent it and what it asked for. */
 export interface Hop {
   /** Address of the TCP peer. */
   readonly peer: string;
   readonly scheme: Scheme;
   /** Authority as received, with its port; `` when there was none. */
   readonly host: string;
-  /** `` = ids are none of our business. */
+  /** Empty if request IDs are disabled. */
   readonly requestId: string;
 }
 
@@ -25,7 +25,7 @@ export function writeForwarded(headers: HeaderList, hop: Hop, trusted: CidrSet):
   else replace(headers, hop);
 }
 
-/** Host and id were judged when they were read or made here; an address is looked at. */
+/** Host and ID were validated when they were parsed or generated. Only the address needs a check. */
 function replace(headers: HeaderList, hop: Hop): void {
   dropStated(headers, hop.requestId !== '');
   if (ipVersion(hop.peer) === 0) headers.append('X-Forwarded-For', hop.peer);
@@ -37,17 +37,17 @@ function replace(headers: HeaderList, hop: Hop): void {
   if (hop.requestId !== '') headers.appendValid('X-Request-Id', hop.requestId);
 }
 
-/** The chain that a trusted peer states, and the peer. */
+/** Appends a trusted peer to the chain that it sent. */
 function addTo(headers: HeaderList, hop: Hop): void {
   let stated = headers.getAll('forwarded').join(', ');
   const elements = stated === '' ? [] : readForwarded(stated);
-  // Nothing is added to what nobody can read.
+  // A malformed header is not extended.
   if (elements === null) stated = '';
   const client = headers.get('x-real-ip');
   let chain = headers.getAll('x-forwarded-for').join(', ');
   if (chain === '' && elements !== null) chain = elements.map(({ address }) => address || 'unknown').join(', ');
   if (client !== undefined) {
-    // It counts when the others are absent, as in realIp().
+    // Used only if the other headers are absent, as in realIp().
     const alone = !headers.has('x-forwarded-for') && !headers.has('forwarded');
     if (alone && statedAddress(client.trim()) !== '') chain = client.trim();
     const bare = withoutPorts(client);
@@ -63,15 +63,15 @@ function addTo(headers: HeaderList, hop: Hop): void {
   headers.set('Forwarded', before === '' ? element(hop) : `${before}, ${element(hop)}`);
 }
 
-/** Of what the peer says that the client asked it for. */
+/** Derived from the original request as the peer reports it. */
 function statedPort(headers: HeaderList, { host, scheme }: Hop): string {
   const proto = headers.get('x-forwarded-proto')?.toLowerCase();
   return portOf(headers.get('x-forwarded-host') ?? host, proto === 'https' || proto === 'http' ? proto : scheme);
 }
 
 /**
- * The port that the client has asked for, which need not be the one that we listen on: the digits behind the last colon,
- * which cannot be inside brackets then. Looked for from the end, where a host without a port ends the search at once.
+ * The port that the client asked for, which may differ from the listening port: the digits after the last colon.
+ * Scanning from the end stops immediately for most hosts without a port, and at the bracket of an IPv6 address.
  */
 function portOf(host: string, scheme: Scheme): string {
   let from = host.length;
@@ -101,7 +101,7 @@ function withoutPorts(chain: string): string {
     .join(', ');
 }
 
-/** X-Forwarded-For in the words of Forwarded (RFC 7239 7.4): addresses and their ports, others are unknown. */
+/** Converts X-Forwarded-For to Forwarded (RFC 7239 7.4). Entries that are not addresses become `unknown`. */
 function elementsOf(chain: string): string {
   if (chain === '') return '';
   return chain
@@ -111,7 +111,7 @@ function elementsOf(chain: string): string {
     .join(', ');
 }
 
-/** An IPv6 address stands in brackets, and these and a port in quotes (RFC 7239 6). */
+/** An IPv6 address needs brackets, and brackets or a port need quotes (RFC 7239 6). */
 function node(entry: string): string {
   // RFC 7239 allows no IPv6 zone here, and its text could end the quotes.
   const zone = entry.indexOf('%');
@@ -120,7 +120,7 @@ function node(entry: string): string {
   return `"[${zone === -1 ? entry : entry.slice(0, zone)}]"`;
 }
 
-/** An authority has no character that a quoted string would have to escape; most have none that needs the quotes. */
+/** An authority never needs escaping inside quotes, and most need no quotes. */
 function isToken(host: string): boolean {
   for (let i = 0; i < host.length; i++) {
     const c = host.charCodeAt(i);

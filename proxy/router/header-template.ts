@@ -1,7 +1,6 @@
-// Values of `setHeaders`: text with nginx-like variables, cut into parts once per rule. `$name`, `${name}`,
-// `${name:default}` (the default counts when the value is empty); an unknown name is empty; a dollar sign that begins
-// no name stands for itself. Values are header bytes, with control characters replaced, because captures and query
-// parameters have been percent-decoded.
+// Values of `setHeaders`: text with nginx-style variables, parsed once per rule. The forms are `$name`, `${name}` and
+// `${name:default}`, whose default applies to an empty value. An unknown variable is empty, and a dollar sign without a
+// name is literal. Control characters are replaced, because captures and query parameters are percent-decoded.
 
 import type { PeerCertificate, PeerTls, RequestHead } from '#proxy/exchange/exchange.ts';
 import { hostOf } from './host.ts';
@@ -9,14 +8,14 @@ import type { Captures } from './captures.ts';
 import { sameAddress } from '#proxy/primitives/ip.ts';
 import { headerBytes, queryValue, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 
-/** What variables may look at: the request before it is rewritten. */
+/** The source of variable values: the request before it is rewritten. */
 export interface TemplateScope {
   readonly head: RequestHead;
   readonly realIp: string;
   /** HTTP version of the client, `1.1`. */
   readonly version: string;
   readonly captures: Captures | null;
-  /** What the client's handshake settled; undefined without TLS. */
+  /** Result of the client's TLS handshake; undefined without TLS. */
   readonly tls: PeerTls | undefined;
 }
 
@@ -31,7 +30,7 @@ interface VariablePart {
 type Part = string | VariablePart;
 
 export interface HeaderSetter {
-  /** As stated, for the wire. */
+  /** In its configured spelling, which is sent to the upstream. */
   readonly name: string;
   readonly lower: string;
   /** null = delete the header. */
@@ -164,7 +163,7 @@ const families: readonly (readonly [prefix: string, read: Variable])[] = [
   ['cookie_', ({ head }, name) => cookie(head, name)],
 ];
 
-/** Empty unless the port's authority vouches for the client. */
+/** Empty unless the client certificate was verified against the listener's CA. */
 function certificate(read: (certificate: PeerCertificate) => string): Variable {
   return ({ tls }) => (tls?.authorized === true && tls.certificate !== null ? headerBytes(read(tls.certificate)) : '');
 }
@@ -182,14 +181,14 @@ function remoteUser({ head }: TemplateScope): string {
   return colon === -1 ? '' : headerBytes(credentials.slice(0, colon));
 }
 
-/** X-Forwarded-For has been written when a route's variables are read; only an address that is not in it is added. */
+/** X-Forwarded-For is already set when variables are evaluated, so the address is added only if it is missing. */
 function addForwardedFor({ head, realIp }: TemplateScope): string {
   const before = head.headers.getAll('x-forwarded-for').join(', ');
   if (before === '') return realIp;
   return before.split(',').some((entry) => sameAddress(entry.trim(), realIp)) ? before : `${before}, ${realIp}`;
 }
 
-/** Without the address of the peer, which the gateway has added at the end. Nothing is left of what an untrusted peer sent. */
+/** Omits the peer address that the gateway appended. Values from an untrusted peer have already been removed. */
 function receivedForwardedFor({ head }: TemplateScope): string {
   const written = head.headers.getAll('x-forwarded-for').join(', ');
   return written.slice(0, Math.max(0, written.lastIndexOf(','))).trimEnd();
@@ -210,7 +209,7 @@ function cookie(head: RequestHead, name: string): string {
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
-/** nginx's two spellings of now: `2024-01-31T08:15:00+01:00` and `31/Jan/2024:08:15:00 +0100`. */
+/** The current time in nginx's two formats: `2024-01-31T08:15:00+01:00` and `31/Jan/2024:08:15:00 +0100`. */
 function localTime(): { iso: string; common: string } {
   const now = new Date();
   const offset = -now.getTimezoneOffset();

@@ -1,5 +1,5 @@
-// A table from host patterns to values in which a look-up costs as much as the host has labels, however many hosts
-// there are. The listener's table uses it to choose an owner, an owner to find its rules.
+// Maps host patterns to values. The cost of a lookup depends on the number of labels in the host, not on the number of
+// hosts. A listener uses it to choose an owner, and an owner uses it to find its rules.
 
 import { beginEffort } from '#proxy/primitives/regexp.ts';
 import type { CompiledHost } from './host.ts';
@@ -14,7 +14,7 @@ import {
   withoutValue,
 } from './ordered-list.ts';
 
-/** A pattern that has to be tried. */
+/** A pattern that cannot be indexed and must be tested against each host. */
 interface Pattern<V extends object> {
   readonly host: CompiledHost;
   values: Listed<V>;
@@ -22,14 +22,14 @@ interface Pattern<V extends object> {
 
 type Lists<V extends object> = Map<string, Listed<V>>;
 
-/** Values of one pattern are kept in the order that `compare` states. */
+/** Values with the same pattern are sorted by `compare`. */
 export class HostIndex<V extends object> {
   private readonly compare: Compare<V>;
   private readonly exact: Lists<V> = new Map();
   /** Wildcards whose literal part begins (ends) at a dot, which is nearly all. */
   private readonly suffixes: Lists<V> = new Map();
   private readonly prefixes: Lists<V> = new Map();
-  /** Wildcards of one label, by what follows it. */
+  /** Single-label wildcards, keyed by their suffix. */
   private readonly labels: Lists<V> = new Map();
   private longestSuffix = 0;
   private longestPrefix = 0;
@@ -79,7 +79,7 @@ export class HostIndex<V extends object> {
     return host.kind === 'any' ? this.any !== null : this.triedOf(host) !== undefined;
   }
 
-  /** Puts every value whose pattern matches into `out`, some maybe twice, and returns how many. */
+  /** Writes all matching values to `out`, possibly with duplicates, and returns their count. */
   collect(host: string, out: V[]): number {
     let n = append(this.exact.get(host), out, 0);
     if (this.labels.size > 0) n = append(this.labelsOf(host), out, n);
@@ -155,7 +155,7 @@ export class HostIndex<V extends object> {
     return best;
   }
 
-  /** Of several expressions that match, the one whose value comes first. */
+  /** If several expressions match, the value that sorts first wins. */
   private bestRegexp(host: string): V | null {
     let best: V | null = null;
     if (this.regexps.size === 0) return null;
@@ -172,7 +172,7 @@ export class HostIndex<V extends object> {
     return dot > 0 ? this.labels.get(host.slice(dot)) : undefined;
   }
 
-  /** First dot at which a known suffix could begin: a host of many labels costs no more than the longest pattern. */
+  /** First dot at which a known suffix could begin. This bounds the cost of a long host by the longest pattern. */
   private firstSuffix(host: string): number {
     return host.indexOf('.', Math.max(0, host.length - this.longestSuffix));
   }
@@ -181,7 +181,7 @@ export class HostIndex<V extends object> {
     return host.lastIndexOf('.', this.longestPrefix - 1);
   }
 
-  /** The map that a pattern is looked up in, or null when it has to be tried. */
+  /** The map that indexes a pattern, or null if it cannot be indexed. */
   private listsOf(host: CompiledHost): Lists<V> | null {
     if (host.kind === 'exact') return this.exact;
     if (host.kind === 'label') return this.labels;
@@ -207,7 +207,7 @@ export class HostIndex<V extends object> {
   }
 }
 
-/** Hosts are short. What those of others cost must not be this request's. */
+/** Hosts are short, and other owners' expressions must not use up this request's regexp budget. */
 function expressionMatches({ regexp }: CompiledHost, host: string): boolean {
   beginEffort();
   return regexp?.test(host) === true;

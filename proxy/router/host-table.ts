@@ -1,6 +1,6 @@
-// Which owner a listener asks for a host: exact host, then longest wildcard, then regular expression, then owners that
-// claim any host; among equals the lower rank, then the older, then the smaller key. Once it is chosen, that owner's
-// rules alone decide.
+// Chooses the owner of a host on a listener. The precedence is exact host, longest wildcard, regular expression,
+// catch-all. Ties go to the lower rank, then the older owner, then the smaller key. Only the chosen owner's rules
+// apply.
 
 import type { OwnerContent } from '#proxy/contract/units.ts';
 import { type CompiledHost, hostOf } from './host.ts';
@@ -9,17 +9,17 @@ import type { OwnerRouter } from './owner.ts';
 
 interface Entry<T> {
   readonly owner: OwnerRouter<T>;
-  /** By key; the only one stands for itself, as most owners have no more. */
+  /** By key. Most owners have only one, which is stored without a map. */
   hosts: Map<string, CompiledHost> | CompiledHost;
 }
 
 export class HostTable<T = unknown> {
   private readonly entries = new Map<string, Entry<T>>();
   private readonly owners = new HostIndex<OwnerRouter<T>>(byPrecedence);
-  /** Those that answer challenges and nothing else. */
+  /** Owners that only answer challenges. */
   private readonly solvers = new HostIndex<OwnerRouter<T>>(byPrecedence);
 
-  /** Adds the owner, or puts it in the place of the one of that name. */
+  /** Adds the owner, or replaces the one with the same name. */
   set(owner: OwnerRouter<T>): void {
     this.remove(owner.name);
     owner.takeChanges();
@@ -40,7 +40,7 @@ export class HostTable<T = unknown> {
     this.entries.delete(name);
   }
 
-  /** After a rule of `owner` was replaced: takes over the hosts that came and went. */
+  /** Updates the hosts of `owner` after one of its rules was replaced. */
   update(owner: OwnerRouter<T>): void {
     const entry = this.entries.get(owner.name);
     if (entry?.owner !== owner) {
@@ -64,13 +64,13 @@ export class HostTable<T = unknown> {
     }
   }
 
-  /** null = nobody claims the host, or it is none. */
+  /** Returns null if the host is unclaimed or invalid. */
   choose(authority: string): OwnerRouter<T> | null {
     const host = hostOf(authority);
     return host === null ? null : this.owners.best(host);
   }
 
-  /** Who answers challenges for the host, whoever has it. */
+  /** The owner that answers challenges for the host, regardless of who owns the host. */
   chooseSolver(authority: string): OwnerRouter<T> | null {
     const host = hostOf(authority);
     return host === null ? null : this.solvers.best(host);

@@ -1,20 +1,20 @@
-// Hosts: how an authority becomes the text that hosts are compared with, and a stated host a pattern.
+// Normalizes request authorities and compiles configured hosts into patterns.
 //
-// Compared is lower case, without the port, without one trailing dot (RFC 3986 3.2.2: hosts are case-insensitive;
-// `a.test.` is the same route as `a.test`), an IPv6 literal without its brackets.
+// Hosts are compared in lower case (RFC 3986 3.2.2), without the port, one trailing dot or the brackets of an IPv6
+// literal. So `a.test.` takes the same route as `a.test`.
 
 import { type Regexp, compile } from '#proxy/primitives/regexp.ts';
 import type { HostMatch } from '#proxy/contract/units.ts';
 
-/** No DNS name is longer (RFC 1035 2.3.4); with a port a little more. Longer ones match nothing at all. */
+/** The longest DNS name (RFC 1035 2.3.4) plus room for a port. Longer authorities never match. */
 const maxAuthority = 262;
 
 let lastAuthority = '';
 let lastHost: string | null = '';
 
-/** null = no host of anything: too long, or an unclosed bracket. `` when the request had none. */
+/** Returns null if the authority is too long or has an unclosed bracket, and `` if the request has none. */
 export function hostOf(authority: string): string | null {
-  // The table of the listener and the rules of the owner ask for the same one, so remembering one halves the work.
+  // The host table and the owner normalize the same authority in turn, so caching the last one halves the work.
   if (authority === lastAuthority) return lastHost;
   lastHost = normalise(authority);
   lastAuthority = authority;
@@ -56,7 +56,7 @@ function normalise(authority: string): string | null {
     start = 1;
   } else {
     const colon = authority.indexOf(':');
-    // Several colons without brackets are no host and port: compared as a whole.
+    // With several colons and no brackets there is no port to remove, so the whole text is compared.
     if (colon !== -1 && authority.indexOf(':', colon + 1) === -1) end = colon;
     if (end > 1 && authority.charCodeAt(end - 1) === 0x2e) end--;
   }

@@ -1,5 +1,5 @@
-// `ipFilter` of server, rule and path, with the meaning of Easegress 2.11: an allow list that does not hold the
-// address denies, whatever the default says.
+// The `ipFilter` of a server, rule or path, with the semantics of Easegress 2.11. If there is an allow list, addresses
+// outside it are denied regardless of the default.
 
 import { CidrSet, ipVersion } from '#proxy/primitives/ip.ts';
 import type { IpFilterContent } from '#proxy/contract/units.ts';

@@ -1,6 +1,6 @@
-// Where a path stands in the index of an owner whose longest path decides (Ingress, as Kubernetes defines it): by
-// elements, so that `/a` takes `/a` and `/a/b` but not `/ab`, and a slash at the end of a prefix counts for nothing but
-// its length. Of equal paths the exact one comes first. compile leaves no two paths of an owner that are the same.
+// Index entries for owners that route by longest match, as Kubernetes defines it for Ingress. Prefixes match whole
+// segments: `/a` matches `/a` and `/a/b`, but not `/ab`. A trailing slash only adds to the length of a prefix. An exact
+// path wins over an equal prefix. The compiler has already removed duplicate paths.
 
 interface Placeable {
   readonly exact: string;
@@ -9,7 +9,7 @@ interface Placeable {
 
 export interface PathPlace {
   readonly text: string;
-  /** In the trie of prefixes; otherwise the whole path has to be this text. */
+  /** Whether the entry goes into the prefix trie. Otherwise the path must match exactly. */
   readonly inside: boolean;
   /** Smaller is better. */
   readonly order: number;
@@ -26,7 +26,7 @@ export function placesOf({ exact, prefix }: Placeable): readonly PathPlace[] {
   if (prefix.endsWith('/')) {
     places.push({ text: prefix, inside: true, order: orderOf(prefix, ranks.prefix) });
     const bare = prefix.slice(0, -1);
-    // `/a/` takes `/a` too, unless a path `/a` is stated.
+    // `/a/` also matches `/a`, unless `/a` has its own entry.
     if (bare !== '') places.push({ text: bare, inside: false, order: orderOf(bare, ranks.withoutSlash) });
   } else if (prefix !== '') {
     places.push({ text: prefix, inside: false, order: orderOf(prefix, ranks.prefix) });

@@ -1,5 +1,5 @@
-// Short lists kept in order, most of which have one entry. Such a list is that entry itself, without a list around it:
-// among 10,000 hosts or paths a look-up costs as much as the places in memory that it touches.
+// Short sorted lists. Most have a single entry, which is stored without an array, because memory accesses dominate the
+// cost of a lookup among 10,000 hosts or paths.
 
 export class OrderedList<V> {
   readonly values: V[];
@@ -18,7 +18,7 @@ export function firstOf<V extends object>(list: Listed<V>): V {
   return list instanceof OrderedList ? (list.values[0] as V) : list;
 }
 
-/** The list with `value` in it. Equal values keep the order in which they came. */
+/** Returns the list with `value` added. Equal values stay in insertion order. */
 export function withValue<V extends object>(
   list: Listed<V> | null | undefined,
   value: V,

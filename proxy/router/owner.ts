@@ -1,11 +1,11 @@
-// The rules of one owner, ready for look-ups. The order of Easegress is kept exactly: rules in order, paths in order,
-// the first that passes everything wins; only the way there is shorter.
+// The rules of one owner, indexed for lookup. The result is the same as in Easegress's linear search: the first path of
+// the first rule that meets all conditions wins.
 //
 //   server ipFilter ─▶ groups of rules whose hosts match ─▶ candidates by path text ─▶ the first in order that passes
 //       403                                                                          └▶ none: 403, 400, 405 or 404
 //
-// A rule can be replaced in place at the cost of that rule. There is no route cache: Easegress's forgets conditions,
-// and a look-up here is cheaper than the key of one.
+// A rule can be replaced without rebuilding the others. There is no route cache: Easegress's cache ignores conditions,
+// and a lookup here costs less than building a cache key.
 
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
@@ -20,13 +20,13 @@ import { Search } from './search.ts';
 import type { CompiledRule } from './rule.ts';
 import type { RouteMatch } from './route-match.ts';
 
-/** What many owners say alike. */
+/** Settings that many owners have in common. */
 export type OwnerPolicy = Omit<OwnerContent, 'rules' | 'certificates' | 'precedence'>;
 
-/** Ten thousand hosts of Ingress have the same few. */
+/** Thousands of Ingress hosts share a few combinations. */
 const policies = new SharedValues<OwnerPolicy>();
 
-/** Shared by all owners of the thread: a look-up is synchronous, and nothing stays in it. */
+/** Shared by all owners on the thread. Lookups are synchronous and leave no state behind. */
 const sharedSearch = new Search<unknown>();
 
 /** Throws RouterBuildError. */
@@ -69,14 +69,14 @@ export class OwnerRouter<T = unknown> {
     return this.rules.length;
   }
 
-  /** The hosts that its rules claim, some maybe twice. */
+  /** The hosts that its rules claim, possibly with duplicates. */
   hosts(): CompiledHost[] {
     return this.groups.hosts();
   }
 
   /**
-   * null = matched and `out` filled. Otherwise the cause; `out` then holds what is known. Throws EffortError when the
-   * path or a value is too long for the owner's expressions.
+   * Returns null and fills `out` on a match. Otherwise returns the cause, and `out` is partly filled. Throws
+   * EffortError if the path or a value is too long for the owner's expressions.
    */
   route(head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
     out.owner = this;
@@ -91,7 +91,7 @@ export class OwnerRouter<T = unknown> {
     const host = hostOf(head.authority);
     if (host === null) return 'NoRoute';
 
-    // One search serves owners of all instance types; it forgets everything at the end of a look-up.
+    // Owners of all instance types can share the search, because it is reset after each lookup.
     const search = sharedSearch as Search<T>;
     search.begin(head, realIp, out.text);
     beginEffort();
@@ -100,8 +100,8 @@ export class OwnerRouter<T = unknown> {
   }
 
   /**
-   * Prepares `rule` for the place of another one; the returned function puts it there. Both cost what the two rules
-   * cost. Throws RouterBuildError. After the commit the host table's update() must be called.
+   * Prepares the replacement of a rule and returns a function that commits it. The cost depends only on the two rules.
+   * Throws RouterBuildError. Call the host table's update() after the commit.
    */
   replaceRule(index: number, rule: CompiledRule<T>): () => void {
     if (this.rules[index] === undefined) throw new RangeError(`owner ${this.name} has no rule ${index}`);
@@ -118,7 +118,7 @@ export class OwnerRouter<T = unknown> {
     };
   }
 
-  /** For the host table: hosts whose claim may have changed since the last call, and whether there is one now. */
+  /** For the host table: hosts that may have changed since the last call, and whether each is still claimed. */
   takeChanges(): [host: CompiledHost, claimed: boolean][] {
     const { touched } = this;
     if (touched === null) return [];

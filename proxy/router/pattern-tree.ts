@@ -1,6 +1,6 @@
-// The tree of a rule's patterns that begin with the same static text (RadixTree semantics). At each node static text is tried first, then expressions,
-// then parameters, then the wildcard; when what lies below refuses the request, the search goes on with the next.
-// Where a capture ends is certain, so a search visits each node at most once.
+// A tree of a rule's patterns that share a static prefix (RadixTree semantics). Each node tries static text, then
+// expressions, then parameters, then the wildcard, and backtracks if a subtree rejects the request. The end of a
+// capture is unambiguous, so a search visits each node at most once.
 
 import type { Segment } from './pattern.ts';
 
@@ -8,7 +8,7 @@ interface Entry {
   readonly path: unknown;
 }
 
-/** Decides whether a path whose text matched takes the request. */
+/** Checks the remaining conditions of a path whose pattern matched. */
 export interface Acceptor<E extends Entry> {
   accepts(path: E['path']): boolean;
 }
@@ -25,14 +25,14 @@ class PatternNode<E extends Entry> {
   statics: Map<number, PatternNode<E>> | null = null;
   regexps: Capture<E>[] = [];
   params: Capture<E>[] = [];
-  /** What ends here, in order. */
+  /** Paths that end at this node, in order. */
   leaves: E[] | null = null;
   wildcards: E[] | null = null;
 }
 
 export class PatternTree<E extends Entry> {
   private readonly root = new PatternNode<E>();
-  /** Values captured on the way to the node that is being looked at. */
+  /** Values captured on the way to the current node. */
   private readonly stack: string[] = [];
 
   add(segments: readonly Segment[], entry: E): void {
@@ -49,7 +49,7 @@ export class PatternTree<E extends Entry> {
     node.leaves.push(entry);
   }
 
-  /** What takes `text` from `at` on, or null. */
+  /** Returns the path that matches `text` from offset `at`, or null. */
   find(text: string, at: number, acceptor: Acceptor<E>): E | null {
     this.stack.length = 0;
     return this.visit(this.root, text, at, acceptor);
@@ -150,7 +150,7 @@ function addCapture<E extends Entry>(
   if (known !== undefined) return known.node;
   const child = new PatternNode<E>();
   const capture = { source: segment.source, tail: segment.tail, segment, node: child };
-  // Those that end at something rarer than `/` come first, otherwise the more general would hide them.
+  // Captures that end at `/` go last, because they would shadow those with another delimiter.
   const general = list.findIndex(({ tail }) => tail === '/');
   if (segment.tail === '/' || general === -1) list.push(capture);
   else list.splice(general, 0, capture);

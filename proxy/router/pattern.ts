@@ -1,5 +1,5 @@
-// Path patterns of the RadixTree semantics: `/users/list`, `/users/{id}`, `/users/{id:[0-9]+}`, `/users/*`, and their
-// rewrite targets. What Easegress panics at (and then at every start) is an error value here.
+// Parses RadixTree path patterns (`/users/list`, `/users/{id}`, `/users/{id:[0-9]+}`, `/users/*`) and their rewrite
+// targets. Patterns that make Easegress panic are reported as errors.
 
 import { type Regexp, compile } from '#proxy/primitives/regexp.ts';
 
@@ -19,12 +19,12 @@ export type Segment =
 
 export interface PathPattern {
   readonly segments: readonly Segment[];
-  /** Names of what is captured, in order. */
+  /** Capture names, in order. */
   readonly names: readonly string[];
   readonly isStatic: boolean;
 }
 
-/** Throws Error with a sentence for a person. */
+/** Throws an Error with a message for the user. */
 export function parsePattern(pattern: string): PathPattern {
   const segments: Segment[] = [];
   const names: string[] = [];

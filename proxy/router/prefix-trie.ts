@@ -1,5 +1,5 @@
-// A compressed trie from texts to lists of entries in order. A search walks the text once and finds every key that it
-// begins with, so its cost depends on the text and not on how many keys there are. Changed in place.
+// A mutable compressed trie from strings to sorted lists of entries. One pass over a string finds all keys that are
+// prefixes of it, so the cost does not depend on the number of keys.
 
 import { type Listed, OrderedList, withValue, withoutValue } from './ordered-list.ts';
 
@@ -21,7 +21,7 @@ export class TrieNode<E extends Ordered> {
     this.label = label;
   }
 
-  /** The child whose label `text` has at `at`, or null. */
+  /** The child whose label occurs in `text` at offset `at`, or null. */
   next(text: string, at: number): TrieNode<E> | null {
     if (at >= text.length) return null;
     const child = this.sole ?? this.several?.get(text.charCodeAt(at));
@@ -34,7 +34,7 @@ export class TrieNode<E extends Ordered> {
     return this.several?.get(head) ?? null;
   }
 
-  /** Adds a child, or replaces the one that begins alike. */
+  /** Adds a child, or replaces the one with the same first code unit. */
   put(child: TrieNode<E>): void {
     const head = child.label.charCodeAt(0);
     const { sole } = this;
@@ -68,7 +68,7 @@ export class TrieNode<E extends Ordered> {
   }
 }
 
-/** A trie is its root, whose entries are those of the empty key. */
+/** A trie is represented by its root, which holds the entries of the empty key. */
 export function createTrie<E extends Ordered>(): TrieNode<E> {
   return new TrieNode('');
 }
@@ -126,7 +126,7 @@ function split<E extends Ordered>(parent: TrieNode<E>, child: TrieNode<E>, lengt
   return between;
 }
 
-/** Takes `node` out when nothing is left of it, and joins it with its only child when no key ends at it. */
+/** Removes `node` if it is empty, or merges it with its only child if it has no entries. */
 function tidy<E extends Ordered>(parent: TrieNode<E>, node: TrieNode<E>): void {
   if (node.entries !== null) return;
   if (node.isLeaf) {

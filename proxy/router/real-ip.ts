@@ -1,21 +1,19 @@
-// The client's address. Easegress believes X-Forwarded-For and X-Real-Ip from anybody;
-// here only from peers inside the trusted networks, and by default nobody is trusted. What an untrusted client says
-// about itself is never used for a decision.
+// Determines the client address. Easegress accepts X-Forwarded-For and X-Real-Ip from any peer. We accept them only
+// from trusted networks, of which there are none by default, so clients cannot spoof their address.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { nearestElement, readForwarded } from './forwarded-elements.ts';
 import { CidrSet, unmapped } from '#proxy/primitives/ip.ts';
 import { statedAddress } from './stated-address.ts';
 
-/** Nobody. */
+/** Trusts no peer. */
 export const noTrust: CidrSet = CidrSet.empty;
 
 /**
- * The nearest address that no trusted peer vouches for: X-Forwarded-For read from the right, past the trusted networks,
- * else Forwarded in the same way, else X-Real-Ip, else the peer; headers only from a trusted peer. Who writes
- * X-Forwarded-For may have passed on a Forwarded that a stranger wrote, so the former goes first. From the right, because proxies append: what stands
- * further left is what a client may have written itself. (Easegress takes the first public address from the left.)
- * Always an address when `peer` is one.
+ * The nearest untrusted address. For a trusted peer, the sources are X-Forwarded-For, Forwarded, X-Real-Ip and the peer
+ * itself, in that order. X-Forwarded-For comes first because a proxy that sets it may pass on a forged Forwarded. Lists
+ * are read from the right, skipping trusted networks, because the client controls their left end. (Easegress takes the
+ * first public address from the left.) The result is a valid address if `peer` is.
  */
 export function realIp(head: { readonly headers: HeaderList }, peer: string, trusted: CidrSet): string {
   if (trusted.size === 0 || !trusted.has(peer)) return peer;
@@ -36,7 +34,7 @@ function nearestUntrusted(list: string, peer: string, trusted: CidrSet): string 
   while (to >= 0) {
     const from = to === 0 ? -1 : list.lastIndexOf(',', to - 1);
     const address = statedAddress(list.slice(from + 1, to).trim());
-    // Nobody can say who stands beyond something that is no address.
+    // Entries to the left of an invalid address cannot be trusted.
     if (address === '') return nearest;
     nearest = unmapped(address);
     if (!trusted.has(nearest)) return nearest;

@@ -1,6 +1,5 @@
-// A name for each request, so that a line of the access log and what the upstream wrote about it can be laid side by
-// side. That of a trusted peer is kept, when it looks like one; otherwise it is made here: a prefix of the thread's own,
-// drawn once, and a number. It is no secret and says nothing about the client.
+// Request IDs correlate the access log with upstream logs. A well-formed ID from a trusted peer is kept. Otherwise the
+// ID is a random per-thread prefix plus a counter. It is not secret and reveals nothing about the client.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
@@ -13,13 +12,13 @@ export function newRequestId(): string {
   return `${prefix}-${(count++).toString(36)}`;
 }
 
-/** Of a peer that is trusted. */
+/** For requests from a trusted peer. */
 export function requestIdOf(headers: HeaderList): string {
   const stated = headers.get('x-request-id') ?? '';
   return isSane(stated) ? stated : newRequestId();
 }
 
-/** It goes into logs and headers: words of UUID, base64, ULID and the like, of some length. */
+/** IDs go into logs and headers, so they are limited in length and to the characters of UUIDs, base64 and ULIDs. */
 function isSane(text: string): boolean {
   if (text === '' || text.length > maxLength) return false;
   for (let i = 0; i < text.length; i++) {

@@ -1,5 +1,5 @@
-// What the router found for one request. The caller keeps one per connection (or thread) and hands it in again; every
-// look-up overwrites all of it.
+// The routing result for one request. The caller reuses one per connection or thread, and each lookup overwrites all
+// fields.
 
 import type { OwnerContent } from '#proxy/contract/units.ts';
 import type { Captures } from './captures.ts';
@@ -7,7 +7,7 @@ import type { CompiledPath, CompiledRule } from './rule.ts';
 import type { RewritePart } from './pattern.ts';
 import type { PipelineSlot } from './pipeline-slot.ts';
 
-/** What is asked of the owner once it is found. */
+/** The part of the owner that is needed after routing. */
 interface MatchedOwner {
   readonly name: string;
   readonly content: Pick<OwnerContent, 'semantics' | 'accessLogFormat'>;
@@ -15,7 +15,7 @@ interface MatchedOwner {
 
 export class RouteMatch<T = unknown> {
   owner: MatchedOwner | null = null;
-  /** Null when no rule took the request. */
+  /** Null if no rule matched. */
   rule: CompiledRule<T> | null = null;
   path: CompiledPath<T> | null = null;
   /** The path's pipeline; null answers 503. */

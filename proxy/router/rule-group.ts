@@ -1,6 +1,6 @@
-// The rules of one owner that state the same hosts, indexed by path text: exact paths in a map, prefixes in a trie,
-// expressions and pattern trees in another one, by the text that their matches are known to begin with. Each index
-// gives candidates in order, so each is read only as far as it could still beat the best one; the costly ones last.
+// The rules of one owner that have the same hosts, indexed by path. Exact paths are in a map and prefixes in a trie.
+// Expressions and pattern trees are in a second trie, keyed by their literal prefix. Each index yields candidates in
+// order, so a scan stops once it cannot beat the best match. The expensive indexes are scanned last.
 
 import type { OwnerContent } from '#proxy/contract/units.ts';
 import type { CompiledHost } from './host.ts';
@@ -12,9 +12,9 @@ import type { Search } from './search.ts';
 import { placesOf } from './longest-match.ts';
 
 interface Candidate<T> {
-  /** Rule before path: smaller is earlier. */
+  /** Sorts by rule, then by path. Smaller is earlier. */
   readonly order: number;
-  /** Whoever comes this far is taken: no condition and no filter. */
+  /** True if the path has no conditions and no IP filter. */
   readonly free: boolean;
   /** The path's expression has to be tried. */
   readonly byRegexp: boolean;
@@ -28,8 +28,8 @@ interface Candidate<T> {
 }
 
 /**
- * Order numbers of one rule: first its paths, then its trees, of which the longer static text comes first (at most
- * 100,000 and 4,096, see rule.ts). Small enough that those of 16,384 rules are kept unboxed by the engine.
+ * Range of order numbers for one rule: first its paths (at most 100,000), then its trees, longest static prefix first
+ * (at most 4,096, see rule.ts). It is small enough that V8 keeps the numbers of 16,384 rules unboxed.
  */
 const ruleSpan = 2 ** 17;
 
@@ -95,7 +95,7 @@ export class RuleGroup<T> {
     }
   }
 
-  /** Improves on the best candidate that `search` has. */
+  /** Updates `search` if this group has a better match. */
   search(search: Search<T>): void {
     if (this.exact !== null) {
       const exact = this.exact.get(search.text);
@@ -105,7 +105,7 @@ export class RuleGroup<T> {
     if (this.expressions !== null) scanTrie(this.expressions, search);
   }
 
-  /** Nothing was found: rules count that deny the address, whether or not they have a path for the request. */
+  /** Called if nothing matched. A rule that denies the address counts even if none of its paths match. */
   noteDenials(search: Search<T>): void {
     if (this.filtering === null) return;
     for (const rule of this.filtering.values()) search.admits(rule);
@@ -179,7 +179,7 @@ function scan<T>(candidates: Listed<Candidate<T>>, search: Search<T>): void {
   }
 }
 
-/** True when nothing behind it can be better. */
+/** Returns true if no later candidate can be better. */
 function tryCandidate<T>(candidate: Candidate<T>, search: Search<T>): boolean {
   if (candidate.order >= search.best) return true;
   const { path, rule, tree } = candidate;

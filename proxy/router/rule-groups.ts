@@ -1,5 +1,5 @@
-// The groups of one owner's rules, found by host. With one group and one host, which most owners are, that is one
-// comparison and no table.
+// Finds an owner's rule groups by host. Most owners have one group with one host, which needs a single comparison and
+// no table.
 
 import type { OwnerContent } from '#proxy/contract/units.ts';
 import type { CompiledHost } from './host.ts';
@@ -8,7 +8,7 @@ import { RuleGroup } from './rule-group.ts';
 import type { CompiledRule } from './rule.ts';
 import type { Search } from './search.ts';
 
-/** Filled and read within one look-up; shared because most owners need it never. */
+/** Scratch space for one lookup. It is shared because most owners never need it. */
 const found: RuleGroup<unknown>[] = [];
 
 export class RuleGroups<T> {
@@ -59,13 +59,13 @@ export class RuleGroups<T> {
     for (const host of group.hosts) this.byHost?.remove(host, group);
   }
 
-  /** Whether some rule states that host. */
+  /** Whether any rule lists this host. */
   claims(host: CompiledHost): boolean {
     if (this.sole !== null) return this.sole.hosts.some(({ key }) => key === host.key);
     return this.byHost?.has(host) === true;
   }
 
-  /** All hosts that rules state, some maybe twice. */
+  /** The hosts of all rules, possibly with duplicates. */
   hosts(): CompiledHost[] {
     const groups = this.sole === null ? (this.byKey?.values() ?? []) : [this.sole];
     return Array.from(groups, (group) => group.hosts).flat();

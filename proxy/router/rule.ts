@@ -1,5 +1,5 @@
-// One rule of an owner, compiled: everything that can be known before a request comes. It depends on its own unit
-// only, so a new rule costs what that rule costs; which owner holds it, and where, it does not know.
+// A compiled rule. It depends only on its own unit and does not know its owner or position, so it can be rebuilt on its
+// own.
 
 import { openPath } from '#proxy/contract/open-path.ts';
 import { anchoredLiteral, type Regexp, compile } from '#proxy/primitives/regexp.ts';
@@ -21,7 +21,7 @@ export interface CompiledPath<T = unknown> {
   /** Length of `prefix` in UTF-8. */
   readonly prefixBytes: number;
   readonly regexp: Regexp | null;
-  /** Text that every match of `regexp` begins with, `` when that is not certain. */
+  /** Literal prefix of every match of `regexp`; empty if there is none. */
   readonly regexpLiteral: string;
   readonly methods: readonly string[];
   readonly headers: Conditions | null;
@@ -30,7 +30,7 @@ export interface CompiledPath<T = unknown> {
   readonly rewriteTarget: string;
   /** null = the path answers 503. */
   readonly slot: PipelineSlot<T> | null;
-  /** Stated: the answer is where the same is found under https. */
+  /** If set, the path redirects to HTTPS. */
   readonly redirect: PathContent['redirect'] | null;
   /** 0 = the owner's; negative = no limit. */
   readonly clientMaxBodySize: number;
@@ -47,19 +47,19 @@ export interface PatternPath<T = unknown> {
 
 export interface RulePatterns<T = unknown> {
   readonly statics: readonly { readonly text: string; readonly path: PatternPath<T> }[];
-  /** Patterns by the static text that they begin with; the tree starts behind it. */
+  /** Patterns by static prefix. Each tree matches the text after its prefix. */
   readonly trees: readonly { readonly prefix: string; readonly tree: PatternTree<PatternPath<T>> }[];
 }
 
 /** Longest static text that a pattern with captures may begin with. */
 const longestPatternPrefix = 4095;
 
-/** More than any object may state; the order numbers of look-ups leave room for so many. */
+/** Above the limit of any object. The order numbers used by lookups leave room for this many. */
 const maxPaths = 100_000;
 
 export class CompiledRule<T = unknown> {
   readonly name: string;
-  /** What it claims. A rule without hosts claims any; an unreadable one may claim nothing. */
+  /** Claimed hosts. A rule without hosts claims all of them; an unreadable rule may claim none. */
   readonly hosts: readonly CompiledHost[];
   /** Same for rules with the same hosts. */
   readonly hostsKey: string;
@@ -113,8 +113,8 @@ export function compileRule<T = unknown>(
 }
 
 /**
- * Stands in for a rule that cannot be built and has no former build: its readable hosts stay claimed and every path
- * of them that no earlier rule takes answers 503 (fail closed).
+ * Placeholder for a rule that cannot be built and has no previous version. It fails closed: its valid hosts stay
+ * claimed, and requests that no earlier rule matches get 503.
  */
 export function closedRule<T = unknown>(name: string, content: RuleContent): CompiledRule<T> {
   const hosts: CompiledHost[] = content.hosts.length === 0 ? [anyHost] : [];
@@ -155,7 +155,7 @@ function compilePath<T>(
   }
   const headers = content.headers.map((header) => ({ ...header, key: header.key.toLowerCase() }));
   return {
-    // What every request needs stands together.
+    // Fields that every request reads are kept together.
     slot: content.pipeline === null ? null : slot(content.pipeline),
     redirect: content.redirect ?? null,
     clientMaxBodySize: content.clientMaxBodySize,
@@ -203,7 +203,7 @@ function compilePatterns<T>(unit: string, paths: readonly CompiledPath<T>[], ope
   return { statics, trees: Array.from(trees, ([prefix, tree]) => ({ prefix, tree })) };
 }
 
-/** No condition: the text alone decides. */
+/** True if the path has no conditions. */
 export function isPlain<T>(path: CompiledPath<T>): boolean {
   return path.methods.length === 0 && path.headers === null && path.queries === null && path.ipFilter === null;
 }

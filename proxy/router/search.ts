@@ -1,5 +1,5 @@
-// The state of one look-up: the best candidate so far, and which conditions failed on the way, because the answer
-// without a route depends on them (403 before 400 before 405 before 404).
+// The state of one lookup: the best candidate so far and the conditions that failed. The latter determine the status if
+// nothing matches, in the order 403, 400, 405, 404.
 
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
@@ -50,7 +50,7 @@ export class Search<T> {
     this.pattern = pattern;
   }
 
-  /** The rule's ipFilter; a denial is remembered for the answer. */
+  /** Checks the rule's ipFilter and records a denial. */
   admits(rule: CompiledRule<T>): boolean {
     if (rule.ipFilter === null) return true;
     if (rule !== this.judgedRule) {
@@ -82,7 +82,7 @@ export class Search<T> {
     return true;
   }
 
-  /** Hands the result over and forgets the request. */
+  /** Writes the result and releases the request. */
   finish(out: RouteMatch<T>): ProxyErrorCode | null {
     const { path, pattern, rule } = this;
     this.head = noRequest;

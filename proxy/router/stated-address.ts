@@ -1,9 +1,9 @@
-// Reads the address of one entry of a forwarding field. In X-Forwarded-For and X-Real-Ip it may stand as it is, or as a
-// node of Forwarded (RFC 7239 6): Azure Application Gateway adds the client's port, others put brackets around IPv6.
+// Parses the address in one entry of a forwarding header. X-Forwarded-For and X-Real-Ip may hold a bare address or a
+// Forwarded node (RFC 7239 6): Azure Application Gateway adds the client's port, and others put IPv6 in brackets.
 
 import { ipVersion, unmapped } from '#proxy/primitives/ip.ts';
 
-/** An entry of X-Forwarded-For or the value of X-Real-Ip, without its port; `` when it is no address. */
+/** Address in an X-Forwarded-For entry or X-Real-Ip value, without its port. Empty if it is invalid. */
 export function statedAddress(entry: string): string {
   return ipVersion(entry) === 0 ? nodeAddress(entry) : entry;
 }
@@ -22,7 +22,7 @@ export function nodeAddress(node: string): string {
   return ipVersion(address) === 4 ? address : '';
 }
 
-/** Nothing, or a colon and a port; a hidden one has a word in its place. */
+/** Accepts an empty string, or a colon followed by a numeric or obfuscated port. */
 function isPort(text: string): boolean {
   return text === '' || /^:(?:\d{1,5}|_[\w.-]+)$/.test(text);
 }
