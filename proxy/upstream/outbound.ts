@@ -7,6 +7,7 @@ import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } f
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import type { ConnectPolicy } from './connect-policy.ts';
+import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts have a few KB. */
 const longestBody = 1024 * 1024;
@@ -21,6 +22,8 @@ export interface OutboundCall {
   readonly headers?: Readonly<Record<string, string>>;
   /** Takes any certificate. */
   readonly insecure?: boolean;
+  /** Sends the call again if the server has just closed the idle connection. Always set by `fetch`. */
+  readonly repeatable?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -95,27 +98,35 @@ export class Outbound {
 
   /** The body of a response with status 200; rejects for anything else. Redirects are not followed. */
   async fetch(call: OutboundCall): Promise<string> {
-    const { status, body } = await this.ask(call);
-    if (status !== 200) throw new Error(`the server responds with ${status}`);
-    return body;
+    const { status, body } = await this.ask({ ...call, repeatable: true }).catch((error: unknown) => {
+      throw explained(error, call.signal);
+    });
+    if (status !== 200) throw statusError(status);
+    return body.replace(/^\uFEFF/, '');
   }
 
   /** For servers whose errors say something. */
-  async ask({ url, body, headers = {}, insecure = false, signal }: OutboundCall): Promise<OutboundAnswer> {
+  async ask(call: OutboundCall): Promise<OutboundAnswer> {
+    const { url, body, headers = {}, insecure = false, repeatable = false, signal } = call;
     const { protocol, hostname } = new URL(url);
     this.checkHost(hostname);
     const isSecure = protocol === 'https:';
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     const sent = (isSecure ? requestSecurely : requestPlainly)(url, {
       method: body === undefined ? 'GET' : 'POST',
-      headers: { Accept: 'application/json', ...headers },
+      // Firewalls in front of identity providers often block requests without a User-Agent.
+      headers: { Accept: 'application/json', 'User-Agent': 'easegress', ...headers },
       agent: this.agent(isSecure),
       lookup: this.lookup,
       signal,
       ...(insecure ? { rejectUnauthorized: false } : {}),
     });
     sent.on('response', resolve).on('error', reject).end(body);
-    const response = await promise;
+    const response = await promise.catch((error: NodeJS.ErrnoException) => {
+      if (repeatable && sent.reusedSocket && error.code === 'ECONNRESET') return null;
+      throw error;
+    });
+    if (response === null) return this.ask({ ...call, repeatable: false });
     const { statusCode: status = 0, headers: fields } = response;
     return { status, type: fields['content-type'] ?? '', body: await readBody(response) };
   }

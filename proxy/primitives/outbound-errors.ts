@@ -1,0 +1,27 @@
+// Explains failed calls to servers that filters depend on. Node's own messages for the common failures are empty, say only
+// "aborted", or quote OpenSSL internals.
+
+/** Returns the error itself if its message is clear. */
+export function explained(error: unknown, signal?: AbortSignal): unknown {
+  const reason = reasonOf(error, signal?.reason);
+  return reason === null ? error : new Error(reason, { cause: error });
+}
+
+function reasonOf(error: unknown, abortReason: unknown): string | null {
+  if (abortReason instanceof Error && abortReason.name === 'TimeoutError') return 'the request timed out';
+  // A host with several addresses, all of which failed.
+  if (error instanceof AggregateError) {
+    return error.errors.map((each: unknown) => (each instanceof Error ? each.message : String(each))).join(', ');
+  }
+  if (!(error instanceof Error)) return null;
+  if (error.message.includes('wrong version number')) return 'the server does not use TLS on this port; check the port';
+  return error.message === 'aborted' && abortReason === undefined
+    ? 'the server closed the connection during its response'
+    : null;
+}
+
+export function statusError(status: number): Error {
+  const fact = `the server responds with ${status}`;
+  if (status >= 300 && status < 400) return new Error(`${fact}; redirects are not followed, so use the final URL`);
+  return new Error(status === 401 ? `${fact}; check the URL and the credentials that the gateway sends` : fact);
+}

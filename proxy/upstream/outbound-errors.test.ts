@@ -1,0 +1,50 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { allowAll } from './connect-policy.ts';
+import { explained } from '#proxy/primitives/outbound-errors.ts';
+import { Outbound } from './outbound.ts';
+
+const { signal } = new AbortController();
+const outbound = new Outbound(allowAll);
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+}
+
+it.each<[string, RequestListener]>([
+  ['use the final URL', (_, response) => response.writeHead(301).end()],
+  ['the credentials', (_, response) => response.writeHead(401).end()],
+  ['closed the connection', ({ socket }) => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{')],
+])('explains a bad response: %s', async (reason, listener) => {
+  await expect(outbound.fetch({ url: await serve(listener), signal })).rejects.toThrow(reason);
+});
+
+it('explains a timeout and a port without TLS', async () => {
+  const url = await serve(() => {});
+  await expect(outbound.fetch({ url, signal: AbortSignal.timeout(20) })).rejects.toThrow('timed out');
+  await expect(outbound.fetch({ url: url.replace('http', 'https'), signal })).rejects.toThrow('does not use TLS');
+});
+
+it('lists the failure of each address of a host', () => {
+  expect(explained(new AggregateError([new Error('a'), new Error('b')]))).toHaveProperty('message', 'a, b');
+});
+
+it('sends a User-Agent and drops a byte order mark', async () => {
+  const url = await serve(({ headers }, response) => response.end(`\uFEFF${headers['user-agent']}`));
+  expect(await outbound.fetch({ url, signal })).toBe('easegress');
+});
+
+it('repeats only lookups when an idle connection turns out to be closed', async () => {
+  const used = new Set<unknown>();
+  const url = await serve(({ socket }, response) => {
+    if (used.has(socket)) socket.destroy();
+    else response.end(String(used.add(socket).size));
+  });
+  expect([await outbound.fetch({ url, signal }), await outbound.fetch({ url, signal })]).toEqual(['1', '2']);
+  await expect(outbound.ask({ url, body: 'once', signal })).rejects.toThrow('socket hang up');
+});
