@@ -13,6 +13,7 @@ import { unescapeQuery } from '#proxy/template/functions/encoding.ts';
 import { parseJsonBody } from '#proxy/template/json.ts';
 import { GoMap, GoObject, type Member, int64, typedList } from '#proxy/template/values.ts';
 import { parseYaml } from '#proxy/template/yaml.ts';
+import { decodedBody } from './decoded-body.ts';
 
 type Table<R> = Readonly<Record<string, R>>;
 
@@ -252,7 +253,8 @@ const messageMembers = members<MessageObject>(
 
 function jsonBody(text: string): unknown {
   try {
-    return parseJsonBody(text);
+    // .NET and PowerShell write a byte order mark, which parsers may ignore (RFC 8259 8.1).
+    return parseJsonBody(text.startsWith('\uFEFF') ? text.slice(1) : text);
   } catch (error) {
     throw error instanceof Fault ? new Fault('the body is not valid JSON') : error;
   }
@@ -267,6 +269,10 @@ export class RequestObject extends MessageObject {
     super(request.headers, body);
     this.request = request;
     this.remote = remote;
+  }
+
+  override get length(): number {
+    return this.request.body === null ? Math.max(0, super.length) : super.length;
   }
 
   get members(): ReadonlyMap<string, Member> {
@@ -322,6 +328,10 @@ export class ResponseObject extends MessageObject {
   constructor(response: PipelineResponse, body: Buffer | null) {
     super(response.headers, body);
     this.response = response;
+  }
+
+  override get text(): string {
+    return this.body === null ? '' : textOfBytes(decodedBody(this.headers, this.body));
   }
 
   get members(): ReadonlyMap<string, Member> {

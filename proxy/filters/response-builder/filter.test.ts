@@ -1,3 +1,4 @@
+import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
@@ -60,5 +61,42 @@ describe('ResponseBuilder', () => {
     const run = build({ template }, { DEFAULT: response('secret') });
     expect([run.result, run.response?.status, run.text]).toEqual(['buildErr', 503, '']);
     expect(run.ctx.failure?.message).toMatch(reason);
+  });
+});
+
+describe('a body in a template', () => {
+  const json = '{"id":7}';
+  const template = 'body: "{{ .responses.a.JSONBody.id }} {{ .responses.a.Body }}"';
+  const read = (coding: string, body: Buffer): FilterRun =>
+    build(
+      { template },
+      { a: { ...response(''), headers: HeaderList.of(['Content-Encoding', coding]), body: new BufferBody(body) } },
+    );
+
+  it.each([
+    ['GZIP', gzipSync(json)],
+    ['deflate', deflateSync(json)],
+    ['br', brotliCompressSync(json)],
+    ['zstd', zstdCompressSync(json)],
+  ])('is decompressed from %s', (coding, body) => {
+    expect(read(coding, body).text).toBe(`7 ${json}`);
+  });
+
+  it.each([
+    ['not valid gzip', gzipSync(json).subarray(0, 14)],
+    ['larger than 4 MiB', gzipSync(Buffer.alloc(5_000_000))],
+  ])('fails if it is %s', (reason, body) => {
+    const run = read('gzip', body);
+    expect([run.result, run.ctx.failure?.message]).toEqual(['buildErr', expect.stringContaining(reason)]);
+  });
+
+  it('may be JSON with a byte order mark', () => {
+    expect(build({ template: 'body: "{{ .responses.a.JSONBody.id }}"' }, { a: response(`\uFEFF${json}`) }).text).toBe(
+      '7',
+    );
+  });
+
+  it('has the length 0 if the request has none, as in Go', () => {
+    expect(build({ template: 'body: "{{ .req.ContentLength }}"' }).text).toBe('0');
   });
 });
