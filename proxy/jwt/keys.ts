@@ -108,6 +108,9 @@ function membersOf(json: string): readonly unknown[] {
     throw new JwtKeyError('is not JSON');
   }
   const members = typeof set === 'object' && set !== null ? (set as { readonly keys?: unknown }).keys : undefined;
+  if (members === undefined && typeof set === 'object' && set !== null && 'jwks_uri' in set) {
+    throw new JwtKeyError('is an OpenID discovery document; set `jwksUrl` to the URL in its `jwks_uri`');
+  }
   if (!Array.isArray(members)) throw new JwtKeyError('is not a key set: `{"keys": […]}`');
   if (members.length > mostKeys) throw new JwtKeyError(`has ${members.length} keys; at most ${mostKeys} are read`);
   return members;

@@ -9,6 +9,10 @@ import { shaCrypt } from './sha-crypt.ts';
 /** More would keep a thread busy for seconds with each password. */
 const mostRounds = 1_000_000;
 const highestCost = 15;
+/** bcrypt is not defined below this cost. */
+const lowestCost = 4;
+/** nginx's optional marker for a password that is not hashed. */
+const cleartext = '{PLAIN}';
 
 const forms = {
   bcrypt: /^\$2[aby]\$(\d\d)\$[./\w]{53}$/,
@@ -19,28 +23,31 @@ const forms = {
 
 /** What is wrong with a stored password, as the end of a sentence about it; null = nothing. */
 export function hashFault(stored: string): string | null {
-  if (stored === '') return 'is empty';
+  if (stored === '' || stored === cleartext) return 'is empty';
+  if (stored.startsWith(cleartext)) return null;
   const cost = Number(forms.bcrypt.exec(stored)?.[1] ?? 0);
   if (cost > highestCost) return `has the cost ${cost}; at most ${highestCost} is allowed`;
   const rounds = Number(forms.sha.exec(stored)?.[2] ?? 0);
   if (rounds > mostRounds) return `has ${rounds} rounds; at most ${mostRounds} are allowed`;
-  const isKnown = !/^\$\w+\$|^\{\w+\}/.test(stored) || Object.values(forms).some((form) => form.test(stored));
-  return isKnown ? null : 'has a hash of an unknown kind; make it anew with `htpasswd -B`';
+  const isKnown = !/^\$\w+\$|^\{\w+\}/.test(stored) || isHash(stored);
+  return isKnown ? null : 'has a hash of an unknown kind; create a new one with `htpasswd -B`';
 }
 
 /** Whether to compare with it takes milliseconds. */
 export function isSlow(stored: string): boolean {
-  return stored.startsWith('$') && hashFault(stored) === null && !isPlain(stored);
+  return stored.startsWith('$') && hashFault(stored) === null && isHash(stored);
 }
 
-function isPlain(stored: string): boolean {
-  return !Object.values(forms).some((form) => form.test(stored));
+export function isHash(stored: string): boolean {
+  return Object.values(forms).some((form) => form.test(stored));
 }
 
 /** `stored` has no fault. */
 export function isPassword(password: string, stored: string): boolean {
   const bytes = Buffer.from(password);
-  if (forms.bcrypt.test(stored)) return compareSync(password, stored);
+  if (stored.startsWith(cleartext)) return isSame(password, stored.slice(cleartext.length));
+  const cost = forms.bcrypt.exec(stored)?.[1];
+  if (cost !== undefined) return Number(cost) >= lowestCost && compareSync(password, stored);
   const [, magic = '', md5Salt = '', md5 = ''] = forms.md5.exec(stored) ?? [];
   if (md5 !== '') return isSame(md5Crypt(bytes, magic, md5Salt), md5);
   const [, kind = '', rounds = '5000', shaSalt = '', sha = ''] = forms.sha.exec(stored) ?? [];

@@ -1,6 +1,6 @@
 // Users with their stored passwords, as `htpasswd` writes them: `name:hash` on each line.
 
-import { hashFault } from './password-hash.ts';
+import { hashFault, isHash } from './password-hash.ts';
 
 /** Stored password by name. */
 export type Users = ReadonlyMap<string, string>;
@@ -10,23 +10,33 @@ export class UserFileError extends Error {}
 
 export function readUsers(text: string): Users {
   const users = new Map<string, string>();
-  for (const [index, line] of text
+  for (const [index, indented] of text
     .replace(/^\uFEFF/, '')
-    .split(/\r?\n/)
+    .split(/\r\n?|\n/)
     .entries()) {
-    if (line.trim() === '' || line.startsWith('#')) continue;
+    const line = indented.trim();
+    if (line === '' || line.startsWith('#')) continue;
     const colon = line.indexOf(':');
     if (colon < 1) throw new UserFileError(`has no \`name:hash\` on line ${index + 1}, as htpasswd writes it`);
-    // Some tools write further fields behind the hash.
-    addUser(users, line.slice(0, colon), line.slice(colon + 1).trimEnd(), `on line ${index + 1}`);
+    addUser(users, line.slice(0, colon), line.slice(colon + 1), `on line ${index + 1}`);
   }
   return users;
 }
 
-/** `place` says where the user is stated. */
-export function addUser(users: Map<string, string>, name: string, stored: string, place: string): void {
+/** `place` locates the user in error messages. */
+export function addUser(users: Map<string, string>, name: string, text: string, place: string): void {
+  const stored = storedPassword(text);
   const fault = hashFault(stored);
   if (fault !== null) throw new UserFileError(`has a user ${place} whose password ${fault}`);
-  // As Apache reads it: what is stated first counts.
+  // As in Apache, the first entry for a name wins.
   if (!users.has(name)) users.set(name, stored);
+}
+
+/**
+ * A hash may be followed by `:comment` (nginx), or have its dollar signs doubled (Docker Compose). If it were not
+ * recognized, it would count as a cleartext password. Those are left unchanged.
+ */
+function storedPassword(text: string): string {
+  const field = (text.split(':', 1)[0] ?? '').trim();
+  return [field, field.replaceAll('$$', '$')].find(isHash) ?? text;
 }

@@ -6,6 +6,7 @@ import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
 import { CustomDataError, type Entry, readEntries, splitPrefix } from '../custom-data.ts';
+import { fileText } from '../file-text.ts';
 import { type HeaderLookupSpec, headerLookupSchema, sourceOfPrefix } from './schema.ts';
 
 export const headerLookup = defineFilter({
@@ -44,7 +45,7 @@ function entriesOf(spec: HeaderLookupSpec, scope: FilterScope): ReadonlyMap<stri
   const { headerSetters, data = '', etcdPrefix = '' } = spec;
   const source = sourceOfPrefix(etcdPrefix);
   try {
-    const entries = readOnce(scope.value(source === null ? data : { valueFrom: source }));
+    const entries = readOnce(fileText(scope.bytes(source === null ? data : { valueFrom: source })));
     for (const { etcdKey } of headerSetters) checkValues(entries, etcdKey);
     return entries;
   } catch (error) {

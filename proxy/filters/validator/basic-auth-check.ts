@@ -27,7 +27,8 @@ export class BasicAuthCheck implements Check {
     const challenge = realm === '' ? null : (['WWW-Authenticate', `Basic realm="${realm}", charset="UTF-8"`] as const);
     this.missing = new Refusal(scope, 401, 'the request has no user name and password', challenge);
     this.wrong = new Refusal(scope, 401, 'the user name or password is wrong', challenge);
-    this.busy = unavailable(scope, 'the password cannot be compared now');
+    const cause = spec.mode === 'LDAP' ? 'the LDAP request failed' : 'too many passwords are waiting';
+    this.busy = unavailable(scope, `the password cannot be checked: ${cause}`);
   }
 
   check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {

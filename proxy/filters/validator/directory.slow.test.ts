@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startDeafPort } from '#test/support/deaf-port.ts';
 import { type DirectoryServer, installSlapd, startDirectory } from '#test/support/directory-server.ts';
@@ -87,6 +89,24 @@ describe('a directory that is of no use', () => {
     expect([await gateway.logIn('a', 'b'), await gateway.logIn('c', 'd')]).toEqual([503, 503]);
     expect(gateway.warnings).toHaveLength(1);
     expect(gateway.warnings.join()).toContain('ECONNREFUSED');
+  });
+
+  it.each([
+    [13, 503, ['the directory responds with code 13: it requires TLS; remove `skipTLS`']],
+    [80, 503, ['the directory responds with code 80: see its log']],
+    [19, 401, []],
+    [48, 401, []],
+  ])('turns result code %i into status %i', async (code, status, warnings) => {
+    await using server = createServer((socket) => {
+      socket.on('error', () => socket.destroy());
+      // A BindResponse with the message ID of the request.
+      socket.once('data', (bind: Buffer) =>
+        socket.write(Buffer.from([48, 12, 2, 1, bind.readUInt8(4), 97, 7, 10, 1, code, 4, 0, 4, 0])),
+      );
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const gateway = new Gateway({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, skipTLS: true });
+    expect([await gateway.logIn('a', 'b'), gateway.warnings]).toEqual([status, warnings]);
   });
 
   it('is given up after a time', async () => {

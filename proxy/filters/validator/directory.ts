@@ -7,13 +7,13 @@ import { type ConnectionOptions, connect as connectTls, createSecureContext } fr
 import type { Client } from 'ldapts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
+import { fileText } from '../file-text.ts';
+import { explainedLdap, isUserError } from './ldap-errors.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
 const patienceMs = 5000;
 /** At a time. */
 const mostQuestions = 64;
-/** Result codes of RFC 4511 that say something of the user: no such entry, no such name, wrong password. */
-const refusals: ReadonlySet<unknown> = new Set([32, 34, 49]);
 
 export class Directory {
   private readonly spec: LdapSpec;
@@ -41,13 +41,16 @@ export class Directory {
   async isPassword(user: string, password: string): Promise<boolean | null> {
     // A login without a password succeeds, as nobody (RFC 4513 5.1.2).
     if (user === '' || password === '') return false;
-    if (this.asking >= mostQuestions) return null;
+    if (this.asking >= mostQuestions) {
+      this.trouble(new Error(`${mostQuestions} logins are already waiting for the directory`));
+      return null;
+    }
     this.asking++;
     try {
       return await this.logIn(`${this.spec.uid}=${escaped(user)},${this.spec.baseDN}`, password);
     } catch (error) {
-      if (refusals.has((error as { code?: unknown } | null)?.code)) return false;
-      this.trouble(error);
+      if (isUserError(error)) return false;
+      this.trouble(explainedLdap(error));
       return null;
     } finally {
       this.asking--;
@@ -97,7 +100,7 @@ export class Directory {
 
 function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof createSecureContext> {
   const read = (field: SourcedText = ''): string =>
-    typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
+    typeof field === 'string' ? Buffer.from(field, 'base64').toString() : fileText(scope.bytes(field));
   const {
     certBase64: cert,
     keyBase64: key,

@@ -71,6 +71,20 @@ describe('Validator, for JSON Web Tokens,', () => {
     expect(run.ctx.request?.headers.get('authorization')).toBe(`Bearer ${token}`);
   });
 
+  it.each([
+    ['scope', ['read', 'write']],
+    ['scp', ['read', 'write']],
+    ['scp', 'read write'],
+  ])('reads scopes from %s: %j', async (name, value) => {
+    const fields = bearer(await tokenOf({ [name]: value }));
+    const requiring = (scope: string): FilterRun => {
+      const jwt = { ...shared, claims: { [name]: { values: [scope] } } };
+      return new FilterBench(validator, { oauth2: { jwt } }).send('/', { headers: headersOf(fields) });
+    };
+    expect(requiring('write').ctx.request?.headers.get('x-authenticated-scope')).toBe('read write');
+    expect(statusOf(requiring('admin'))).toEqual(refused);
+  });
+
   it('tells clients without a token that they need one, and others that theirs is no good', async () => {
     const forged = await tokenOf({}, Buffer.from('another secret'));
     for (const [fields, challenge] of [

@@ -7,6 +7,7 @@ import { credentialsOf } from './credentials.ts';
 import type { IntrospectionSpec } from './oauth2-schema.ts';
 import { type Check, type Refusal, tokenRefusal, unavailable } from './refusals.ts';
 import { nameUser } from './token-checks.ts';
+import { scopeOf } from './token-rules.ts';
 import { type Verdict, Verdicts } from './verdicts.ts';
 
 /** Characters. */
@@ -29,7 +30,7 @@ export class IntrospectionCheck implements Check {
     this.ask = askingServer(spec, scope);
     this.missing = tokenRefusal(scope, 'the request has no token', false);
     this.inactive = tokenRefusal(scope, 'the token is not active');
-    this.unavailable = unavailable(scope, 'the authorization server does not respond');
+    this.unavailable = unavailable(scope, 'the token cannot be checked: the introspection request failed');
   }
 
   check({ headers }: PipelineRequest): Refusal | null | Promise<Refusal | null> {
@@ -47,8 +48,10 @@ export class IntrospectionCheck implements Check {
 
 function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: string) => Promise<TokenVerdict | null> {
   const { endPoint: url, clientId = '', insecureTls: insecure } = spec;
-  const secret = scope.value(spec.clientSecret ?? '');
-  const basic = scope.value(spec.basicAuth ?? '').trim();
+  // Files often end with a line break, which a client secret cannot contain (RFC 6749 A.2).
+  const secret = scope.value(spec.clientSecret ?? '').replace(/\r?\n$/, '');
+  // The `base64` command wraps its output.
+  const basic = scope.value(spec.basicAuth ?? '').replace(/\s/g, '');
   // As Easegress has it: one of the two.
   const client = clientId === '' ? {} : { client_id: clientId, client_secret: secret };
   const headers = {
@@ -71,15 +74,16 @@ function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: stri
 
 function readAnswer(text: string, cacheMs: number): TokenVerdict {
   const answer = objectIn(text);
-  const { active, sub, scope, exp } = answer ?? {};
+  const { active, sub, exp } = answer ?? {};
   if (typeof active !== 'boolean') throw new Error('the response does not say whether the token is active');
   const end = typeof exp === 'number' ? exp * 1000 : Number.POSITIVE_INFINITY;
   const now = Date.now();
+  const isGood = active && now < end;
   return {
-    isGood: active && now < end,
+    isGood,
     subject: typeof sub === 'string' ? sub : '',
-    scope: typeof scope === 'string' ? scope : '',
-    until: Math.min(end, now + cacheMs),
+    scope: scopeOf(answer ?? {}),
+    until: isGood ? Math.min(end, now + cacheMs) : now + cacheMs,
   };
 }
 

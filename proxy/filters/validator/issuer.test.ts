@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { LoginServer } from '#test/support/login-server.ts';
 import { TestKit } from '#test/support/pipeline-kit.ts';
@@ -77,6 +77,7 @@ describe('tokens whose keys the issuer publishes', () => {
   it.each<[string, () => void, string]>([
     ['an error', () => login.answerWith(500, ''), 'the server responds with 500'],
     ['nonsense', () => login.answerWith(200, '<html>'), 'the response is not JSON'],
+    ['its discovery document', () => login.answerWith(200, '{"jwks_uri":"x"}'), 'the URL in its `jwks_uri`'],
     ['no end', () => login.answerWith(200, 'x'.repeat(2_000_000)), 'longer than 1048576 bytes'],
   ])('are refused with 503 while the issuer answers with %s, and the log says so once', async (_, fail, reason) => {
     const token = await login.token('jwt');
@@ -132,6 +133,26 @@ describe('tokens that the authorisation server is asked about', () => {
     await login.revoke(token);
     expect(await gateway.status(token)).toBe(401);
     expect(await gateway.status('never & seen=1')).toBe(401);
+  });
+
+  it('pass if the credentials of the gateway contain line breaks from a file', async () => {
+    const { client_id: id, client_secret: secret } = login.client;
+    const basicAuth = btoa(`${id}:${secret}`).replace(/.{8}/g, '$&\n');
+    for (const client of [{ clientSecret: `${secret}\n` }, { clientId: '', basicAuth }]) {
+      expect(await new Gateway(spec(client)).status(await login.token('opaque'))).toBe(null);
+    }
+  });
+
+  it('are cached as refused after they were revoked', async () => {
+    const gateway = new Gateway(spec());
+    const token = await login.token('opaque');
+    expect(await gateway.status(token)).toBe(null);
+    await login.revoke(token);
+    vi.setSystemTime(Date.now() + 11_000);
+    onTestFinished(() => void vi.useRealTimers());
+    login.asked.length = 0;
+    expect([await gateway.status(token), await gateway.status(token)]).toEqual([401, 401]);
+    expect(login.asked).toHaveLength(1);
   });
 
   it('cost one question for many requests', async () => {

@@ -3,6 +3,7 @@
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type JwtKeys, JwtKeyError, keysOfSet, publicKeys, secretKeys } from '#proxy/jwt/keys.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
+import { fileText } from '../file-text.ts';
 import type { TokenSpec } from './jwt-schema.ts';
 import { pemOf } from './key-text.ts';
 
@@ -36,7 +37,7 @@ export function keySource(spec: TokenSpec, scope: FilterScope): KeySource {
   const { algorithm, jwksUrl: url = '' } = spec;
   if (url === '') return { value: keysOf(spec, scope) };
   return scope.background(
-    `${url} ${algorithm ?? ''}`,
+    algorithm === undefined ? url : `${url} ${algorithm}`,
     async (signal) => readSet(await scope.outbound.read(url, signal), algorithm),
     refreshMs,
   );
@@ -60,9 +61,9 @@ function keysOf({ algorithm, secret, publicKey = '', jwks = '' }: TokenSpec, sco
       throw error;
     }
   };
-  if (jwks !== '') return named('jwks', () => setOf(scope.value(jwks), algorithm));
+  if (jwks !== '') return named('jwks', () => setOf(fileText(scope.bytes(jwks)), algorithm));
   if (algorithm === undefined) throw new Error('`algorithm` is missing');
-  if (publicKey !== '') return named('publicKey', () => publicKeyOf(scope.value(publicKey), algorithm));
+  if (publicKey !== '') return named('publicKey', () => publicKeyOf(fileText(scope.bytes(publicKey)), algorithm));
   const bytes = typeof secret === 'string' ? Buffer.from(secret, 'hex') : scope.bytes(secret ?? '');
   return named('secret', () => secretKeys(algorithm, bytes));
 }

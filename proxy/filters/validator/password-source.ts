@@ -7,6 +7,7 @@ import { addUser, readUsers, UserFileError, type Users } from '#proxy/passwords/
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { CustomDataError, readEntries } from '../custom-data.ts';
+import { fileText } from '../file-text.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
 import { Directory } from './directory.ts';
 import type { Verdict } from './verdicts.ts';
@@ -48,8 +49,8 @@ function usersOf({ users = '', userFile = '', etcdPrefix = '' }: BasicAuthSpec, 
   const data = sourceOfPrefix(etcdPrefix);
   const field = file !== null ? 'userFile' : data !== null ? 'etcdPrefix' : 'users';
   try {
-    if (data !== null) return usersOfData(scope.value({ valueFrom: data }));
-    return usersOfFile(scope.value(file === null ? users : { valueFrom: file }));
+    if (data !== null) return usersOfData(fileText(scope.bytes({ valueFrom: data })));
+    return usersOfFile(fileText(scope.bytes(file === null ? users : { valueFrom: file })));
   } catch (error) {
     if (!(error instanceof UserFileError) && !(error instanceof CustomDataError)) throw error;
     throw new Error(`\`basicAuth.${field}\` ${error.message}`, { cause: error });

@@ -20,10 +20,10 @@ export interface ValidToken {
 
 export const tokenFaults = {
   ...jwtFaults,
-  issuer: 'is of another issuer',
+  issuer: 'is from another issuer',
   audience: 'is for another audience',
   claims: 'lacks a required claim',
-  unavailable: 'cannot be checked: its issuer does not say with which keys',
+  unavailable: 'cannot be checked: no keys could be fetched from `jwksUrl`',
 } as const;
 
 export type TokenFault = keyof typeof tokenFaults;
@@ -73,11 +73,11 @@ export class TokenRules {
     if (isFault(claims)) return claims;
     const fault = this.claimFault(claims);
     if (fault !== null) return fault;
-    const { exp, sub, scope } = claims;
+    const { exp, sub } = claims;
     const valid = {
       until: typeof exp === 'number' ? exp + this.tolerance : Number.POSITIVE_INFINITY,
       subject: typeof sub === 'string' ? sub : '',
-      scope: typeof scope === 'string' ? scope : '',
+      scope: scopeOf(claims),
     };
     this.seen.set(token, valid);
     return valid;
@@ -91,12 +91,21 @@ export class TokenRules {
   }
 }
 
+/** Separated by spaces. Some issuers send a list, and Entra ID and Okta call the claim `scp`. */
+export function scopeOf({ scope, scp }: JwtClaims): string {
+  return [scope ?? scp]
+    .flat()
+    .filter((each) => typeof each === 'string')
+    .join(' ');
+}
+
 /** `realm_access.roles` may be the name of a claim, or lead into one. */
 function valuesOf(claims: JwtClaims, name: string): string[] {
   let value: unknown = claims;
   if (Object.hasOwn(claims, name)) value = claims[name];
   else for (const part of name.split('.')) value = memberOf(value, part);
-  // RFC 8693 4.2: scopes with spaces between them.
+  // RFC 8693 4.2: scopes are separated by spaces. Conditions on `scp` may also match its whole text.
+  if (name === 'scp' && typeof value === 'string') return [value, ...value.split(' ')];
   return name === 'scope' && typeof value === 'string' ? value.split(' ') : textsOf(value);
 }
 

@@ -20,8 +20,8 @@ export class Verdicts<V extends Verdict> {
   private readonly pending = new Map<string, Promise<V | null>>();
 
   known(credentials: string): V | undefined {
-    const found = this.good.get(credentials) ?? this.bad.get(credentials);
-    return found !== undefined && Date.now() < found.until ? found : undefined;
+    // An expired acceptance must not hide a newer refusal.
+    return unexpired(this.good.get(credentials)) ?? unexpired(this.bad.get(credentials));
   }
 
   /** `ask` gives null when there is no answer. */
@@ -42,4 +42,8 @@ export class Verdicts<V extends Verdict> {
       this.pending.delete(credentials);
     }
   }
+}
+
+function unexpired<V extends Verdict>(verdict: V | undefined): V | undefined {
+  return verdict !== undefined && Date.now() < verdict.until ? verdict : undefined;
 }

@@ -1,0 +1,28 @@
+// Interprets failed LDAP logins. `ldapts` reports result codes (RFC 4511 4.1.9) as little more than `Code: 0xd`.
+
+import { explained } from '#proxy/primitives/outbound-errors.ts';
+
+/** Locked account (389 Directory Server), no such entry, invalid name, account without a password, wrong password. */
+const userCodes: ReadonlySet<unknown> = new Set([19, 32, 34, 48, 49]);
+
+const needsTls = 'it requires TLS; remove `skipTLS`';
+const meanings: Readonly<Record<number, string>> = {
+  2: 'it may not support StartTLS; enable it there, or set `useSSL` with port 636',
+  8: needsTls,
+  13: needsTls,
+  51: 'it is busy',
+  52: 'it is unavailable',
+  53: 'it refuses the login; the account may be disabled',
+};
+
+/** Whether the directory works and has refused this user. */
+export function isUserError(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && userCodes.has(error.code);
+}
+
+export function explainedLdap(error: unknown): unknown {
+  if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) return explained(error);
+  const detail = error.message.replace(/\s*Code: 0x\w+$/, '');
+  const result = `the directory responds with code ${error.code}${detail === '' ? '' : ` (${detail})`}`;
+  return new Error(`${result}: ${meanings[error.code] ?? 'see its log'}`, { cause: error });
+}
