@@ -24,6 +24,7 @@ import { followIdentity, openIdentity } from './startup/open-identity.ts';
 import { joinReplicas, openPeers, openYielding } from './startup/open-replicas.ts';
 import { registerFleetMetrics } from './peers/fleet-metrics.ts';
 import { FleetSharing } from './peers/fleet-sharing.ts';
+import { describeStates } from './peers/fleet-states.ts';
 import { peerPath } from './peers/messages.ts';
 import type { Peers } from './peers/peers.ts';
 import { systemClock } from '#proxy/process/clock.ts';
@@ -242,7 +243,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateKit = { store: control.store, metrics, clock: systemClock, wallClock, log };
   if (named !== '') run.use(watchDefaultCertificate(named, certificateKit));
-  registerPages(admin, control);
+  registerPages(admin, control, fleet);
   admin.debug('units', ({ name }) => {
     const units = [...control.compiler.units().values()].map(({ unit }) => unit);
     return namedOrAll(units, name, redactedUnit);
@@ -301,10 +302,15 @@ export async function runOperator(settings: OperatorSettings): Promise<void> {
 const figuresMs = 2_000;
 
 /** Debug pages of the control plane, also beside a proxy's own in `easegress run`. */
-export function registerPages(admin: Admin, { store, statuses, sessions }: Control): void {
+export function registerPages(
+  admin: Admin,
+  { store, statuses, sessions }: Control,
+  fleet: FleetSharing | null = null,
+): void {
   admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, redactedObject));
   admin.debug('sessions', () => sessions.rows());
   admin.debug('figures', () => sessions.askAll('figures', null, figuresMs));
+  admin.debug('states', () => describeStates(sessions, fleet));
   admin.debug('status', () => [...statuses.all.values()]);
   admin.debug('files', () => [...store.placeDiagnostics().values()].flat());
 }

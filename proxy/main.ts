@@ -20,9 +20,8 @@ import {
   describeOperator,
   describeThreads,
   describeUnits,
-  unpacked,
+  describeRequest,
 } from '#proxy/runtime/debug.ts';
-import { explainRequest } from '#proxy/data-plane/explain.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
@@ -88,11 +87,12 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   run.use(watchDescriptors({ log, clients: serving.clients }));
   admin.debug('units', (query) => describeUnits(runtime, query));
   admin.debug('fleet', () => runtime.fleet.states());
+  admin.debug('live', () => runtime.states.collect());
   admin.debug('threads', () => describeThreads(runtime));
   admin.debug('memory', () => describeMemory(runtime, settings.threads > 0));
   // Without data threads it would end the process.
   if (settings.threads > 0) admin.action('crash-thread', () => crashThread(runtime));
-  admin.debug('explain', (query) => explainRequest(unpacked(runtime), settings.portOffset, query));
+  admin.debug('explain', (query) => describeRequest(runtime, settings.portOffset, query));
   options.pages?.(admin);
   const source = run.use((options.source ?? sourceOf)(settings, log));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));

@@ -5,14 +5,17 @@
 import type { AnyUnit, Unit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
 import { ipVersion } from '#proxy/primitives/ip.ts';
-import type { ExplainedUpstream, Explanation, Question } from '#proxy/contract/explanation.ts';
+import { unitsOnPath, type ExplainedUpstream, type Explanation, type Question } from '#proxy/contract/explanation.ts';
+import type { StatesPage } from '#proxy/contract/live-state.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, readArguments, settingField } from './arguments.ts';
 import { claimsOf, hostsOfListener } from './host-claims.ts';
 import { judge } from './judge.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from './print.ts';
+import { debugAddresses, readStates } from './read-debug.ts';
 import { readInput } from './read-input.ts';
+import { stateLines } from './state-lines.ts';
 import type { Terminal } from './terminal.ts';
 
 /** `listener` is the name of a unit. */
@@ -22,6 +25,9 @@ export const explainFields = {
   ...commandFields,
   method: settingField('GET', 'method of the request'),
   ip: settingField('127.0.0.1', 'address of the client').refine((text) => ipVersion(text) !== 0, 'an IP address'),
+  debug: debugAddresses.describe(
+    'debug address of an operator such as 127.0.0.1:9092, to show open breakers, ejected servers, caches and limits',
+  ),
 };
 
 interface Answer extends Explanation {
@@ -30,6 +36,8 @@ interface Answer extends Explanation {
   readonly hosts: readonly string[];
   /** About the objects that take part. */
   readonly findings: readonly PlacedFinding[];
+  /** With `--debug`: the live states on the path of the request. */
+  readonly live?: StatesPage;
 }
 
 export async function explainCommand(argv: readonly string[], terminal: Terminal, explain: Explain): Promise<number> {
@@ -39,6 +47,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const headers = (asked.several.get('--header') ?? []).map(readHeader);
   const input = await readInput(asked, terminal);
   tellUnread(input, terminal);
+  const live = await readLive(asked.settings.debug);
   const judged = judge({ ...input, judged: new Set(input.keys) }, terminal.now);
   const { units, findings } = judged;
   const all = new Map([...units].map(([name, { unit }]) => [name, unit]));
@@ -52,7 +61,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
     const explanation = explain(all, listener.name, question);
     const url = `${protocol}://${authority}${place.target}`;
     const hosts = explanation.owner === null ? hostsOfListener(all, listener.name) : [];
-    return { url, ...explanation, hosts, findings: concerned(explanation, findings) };
+    return { url, ...explanation, hosts, findings: concerned(explanation, findings), ...onPath(explanation, live) };
   });
   // Where nobody has the host there is little to say when another listener serves it.
   const claimed = answers.filter(({ owner }) => owner !== null);
@@ -61,13 +70,27 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const none = `nothing listens${where}; no object defines a listener for it`;
   const stated = claimed.length > 0 ? [] : claimsOf(place.host, input, judged);
   const text = (): string => {
-    const said = shown.length === 0 ? `${none}\n` : shown.map((one) => textOf(one, method)).join('\n');
+    const said = shown.length === 0 ? `${none}\n` : shown.map((one) => textOf(one, method, terminal.now())).join('\n');
     return stated.length === 0
       ? said
       : `${said}\n${lines(['objects that name the host', ...stated.map((line) => `  ${line}`)])}`;
   };
   terminal.out(printed(output, { method, answers: shown, stated }, text));
   return isWell(shown) ? 0 : 1;
+}
+
+async function readLive(addresses: readonly string[]): Promise<StatesPage | null> {
+  const live = await readStates(addresses);
+  if (live !== null || addresses.length === 0) return live;
+  throw new Error(
+    `${addresses.join(', ')} has no page /debug/states; is it the debug port of an operator of this version?`,
+  );
+}
+
+function onPath(explanation: Explanation, live: StatesPage | null): Pick<Answer, 'live'> {
+  if (live === null) return {};
+  const units = unitsOnPath(explanation);
+  return { live: { ...live, states: live.states.filter(({ unit }) => units.includes(unit)) } };
 }
 
 /** Some listener serves it, and those that do not have no such path: a server for all hosts of another port may say so. */
@@ -139,7 +162,7 @@ function concerned({ origins, pipeline }: Explanation, findings: readonly Placed
   return findings.filter(isAbout);
 }
 
-function textOf(answer: Answer, method: string): string {
+function textOf(answer: Answer, method: string, now: number): string {
   const { pipeline, before, after } = answer;
   const through = [before, pipeline?.name ?? null, after].filter((name) => name !== null);
   const rows: (readonly [what: string, said: string | null])[] = [
@@ -157,10 +180,18 @@ function textOf(answer: Answer, method: string): string {
   return lines([
     `${method} ${answer.url}`,
     ...rows.flatMap(([what, said]) => (said === null ? [] : [`  ${what.padEnd(10)}${said}`])),
+    ...listed('live', liveLines(answer, now)),
     ...listed('considered', answer.considered),
     ...listed('others', answer.others),
     ...listed('findings', findingLines(answer.findings)),
   ]);
+}
+
+function liveLines({ live, pipeline }: Answer, now: number): string[] {
+  if (live === undefined || pipeline === null) return [];
+  if (live.proxies === 0) return ['no proxy has reported'];
+  const states = stateLines(live, now);
+  return states.length === 0 ? ['no proxy reports a problem on this path'] : states;
 }
 
 function certificateText({ certificate, url }: Answer): string | null {

@@ -2,6 +2,13 @@
 // (`kubectl exec`), or forwarded (`kubectl port-forward`). What they say is checked as anybody's would be.
 
 import { z } from 'zod';
+import { statesPage, type StatesPage } from '#proxy/contract/live-state.ts';
+
+/** The value of `--debug`. */
+export const debugAddresses = z
+  .string()
+  .transform((text) => text.split(',').filter((address) => address !== ''))
+  .prefault('');
 
 const sessionRow = z.object({
   session: z.string(),
@@ -85,7 +92,7 @@ const patienceMs = 5_000;
 const longestPage = 256 * 1024 * 1024;
 
 export async function readOperator(address: string): Promise<OperatorPages> {
-  const base = /^https?:\/\//.test(address) ? address.replace(/\/+$/, '') : `http://${address}`;
+  const base = baseOf(address);
   const [sessions, statuses] = await Promise.all([page(base, 'sessions'), page(base, 'status')]);
   const [others, led, files, figures] = await Promise.all(
     ['replicas', 'leader', 'files', 'figures'].map((name) => page(base, name, null)),
@@ -94,6 +101,17 @@ export async function readOperator(address: string): Promise<OperatorPages> {
   if (!read.success) throw new Error(`${base}/debug did not answer like an operator; does it have the same version?`);
   const { led: known, ...pages } = read.data;
   return { address, ...pages, files: pages.files ?? [], leader: known === null || known.leading ? '' : known.leader };
+}
+
+/** The live states from the operator that knows most proxies. Null if all operators are too old to have them. */
+export async function readStates(addresses: readonly string[]): Promise<StatesPage | null> {
+  const pages = await Promise.all(addresses.map((address) => page(baseOf(address), 'states', null)));
+  const known = pages.flatMap((one) => statesPage.safeParse(one).data ?? []);
+  return known.toSorted((a, b) => b.proxies - a.proxies)[0] ?? null;
+}
+
+function baseOf(address: string): string {
+  return /^https?:\/\//.test(address) ? address.replace(/\/+$/, '') : `http://${address}`;
 }
 
 /** `absent`: instead of a page that an operator without other replicas does not have. */

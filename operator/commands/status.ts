@@ -2,22 +2,20 @@
 // Exit code 1 when something is not as its object says.
 
 import { SettingsError } from '#proxy/process/flags.ts';
-import { z } from 'zod';
 import { commandFields, readArguments } from './arguments.ts';
 import { judge, type Judgement } from './judge.ts';
 import { type ObjectRow, rowsOfCluster, rowsOfFiles, rowsOfOperator } from './object-rows.ts';
 import { aligned, lines, printed, tellUnread } from './print.ts';
-import { type OperatorPages, readOperator } from './read-debug.ts';
+import { debugAddresses, type OperatorPages, readOperator, readStates } from './read-debug.ts';
 import { readInput } from './read-input.ts';
+import { stateLines } from './state-lines.ts';
 import type { Terminal } from './terminal.ts';
 
 export const statusFields = {
   ...commandFields,
-  debug: z
-    .string()
-    .transform((text) => text.split(',').filter((address) => address !== ''))
-    .prefault('')
-    .describe('debug addresses of operators such as 127.0.0.1:9092, comma-separated, to show what each proxy runs'),
+  debug: debugAddresses.describe(
+    'debug addresses of operators such as 127.0.0.1:9092, comma-separated, to show what each proxy runs',
+  ),
 };
 
 interface ProxyRow {
@@ -63,8 +61,11 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   const proxies = proxyRows(operators, judged);
   const unknown = unknownNote(operators);
   if (unknown !== '') terminal.err(lines([unknown]));
-  const text = (): string => textOf(objects, operators.length > 0 ? proxies : null);
-  terminal.out(printed(output, { objects, ...(operators.length > 0 ? { proxies } : {}) }, text));
+  const live = await readStates(debug);
+  const states = live === null ? [] : stateLines(live, terminal.now());
+  const text = (): string =>
+    textOf(objects, operators.length > 0 ? proxies : null) + (states.length === 0 ? '' : `\n${lines(states)}`);
+  terminal.out(printed(output, { objects, ...(operators.length > 0 ? { proxies, live } : {}) }, text));
   return unread > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
 }
 

@@ -5,7 +5,13 @@
 // Lossy: whatever is not sent now is sent anew the next time. A new leader waits until the others had time to report, and
 // as long as there is no leader, proxies keep the last result.
 
-import { fleetIntervalMs, fleetTopics, isTopic, type FleetState } from '#proxy/contract/fleet-topics.ts';
+import {
+  fleetIntervalMs,
+  fleetTopics,
+  isTopic,
+  type FleetState,
+  type TopicName,
+} from '#proxy/contract/fleet-topics.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { FleetParts, fleetOf, type FleetPlace, type MergedState } from '#operator/publish/fleet-parts.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
@@ -32,7 +38,7 @@ export class FleetSharing implements Disposable {
   private readonly replicas: Replicas | null;
   /** What other replicas reported. */
   private readonly others: FleetParts;
-  private readonly results = new Map<string, FleetPlace & FleetState>();
+  private readonly results = new Map<string, FleetPlace & FleetState & { readonly at: number }>();
   private rounds = 0;
   private cancel: () => void;
 
@@ -47,6 +53,12 @@ export class FleetSharing implements Disposable {
   /** The newest results. */
   states(): readonly (FleetPlace & FleetState)[] {
     return [...this.results.values()];
+  }
+
+  /** The results of a topic, one for each fleet. */
+  recent(topic: TopicName, maxAgeMs: number): readonly FleetState[] {
+    const since = this.clock.now() - maxAgeMs;
+    return [...this.results.values()].filter((result) => result.topic === topic && result.at >= since);
   }
 
   /** Another replica reported for its proxies. */
@@ -93,8 +105,8 @@ export class FleetSharing implements Disposable {
   }
 
   private share(place: FleetPlace, { values, proxies }: FleetState): void {
-    this.results.set(`${place.topic}\n${place.fleet}`, { ...place, values, proxies });
-    this.sessions.share(place, { values, proxies });
+    this.results.set(`${place.topic}\n${place.fleet}`, { ...place, values, proxies, at: this.clock.now() });
+    if (!('operatorsOnly' in fleetTopics[place.topic])) this.sessions.share(place, { values, proxies });
   }
 }
 

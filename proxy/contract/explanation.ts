@@ -67,3 +67,9 @@ export interface Explanation {
   /** Who claims the host as well. */
   readonly others: readonly string[];
 }
+
+/** The pipelines and upstreams whose live states concern the request. */
+export function unitsOnPath({ before, pipeline, after }: Explanation): string[] {
+  if (pipeline === null) return [];
+  return [before, pipeline.name, after, ...pipeline.upstreams.map(({ name }) => name)].filter((name) => name !== null);
+}

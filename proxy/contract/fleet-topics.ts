@@ -5,6 +5,7 @@
 // All of it may be lost or late: whoever uses it keeps the last result, and takes silence for no news, never for zero.
 
 import { z } from 'zod';
+import { joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
 import { maxReportBytes } from './messages.ts';
 
 /** Milliseconds between two reports of a topic, and between two results. */
@@ -43,16 +44,27 @@ export const merges = {
     rank: (members) => members.length,
     later: same,
   } satisfies Merge<string[]>,
+  /** Counts the proxies that are in the same state. */
+  state: {
+    value: reportedState,
+    join: joinStates,
+    rank: ({ degraded }) => Number(degraded),
+    later: same,
+  } satisfies Merge<ReportedState>,
 } as const;
 
 export interface FleetTopic {
   readonly merge: keyof typeof merges;
   readonly mostKeys: number;
+  /** The result is not returned to proxies. */
+  readonly operatorsOnly?: true;
 }
 
 export const fleetTopics = {
   /** Requests in the last minute, by listener. */
   requests: { merge: 'sum', mostKeys: 1_000 },
+  /** See live-state.ts. */
+  states: { merge: 'state', mostKeys: maxStates, operatorsOnly: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 
@@ -108,6 +120,11 @@ export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Par
   const busiest = [...joined].toSorted(([, a], [, b]) => rank(b) - rank(a)).slice(0, mostKeys);
   const kept = withinBytes(busiest);
   return { values: Object.fromEntries(kept), dropped: joined.size - kept.length };
+}
+
+/** Whether keys may have been left out on the way, because there is no room for another one. */
+export function isFull({ mostKeys }: FleetTopic, values: FleetValues): boolean {
+  return Object.keys(values).length >= mostKeys || Buffer.byteLength(JSON.stringify(values)) > maxReportBytes - 2048;
 }
 
 /** As many as fit into a report. */

@@ -8,6 +8,7 @@
 // Units refer to each other through slots, so a change does not rebuild the units that refer to it. An empty slot answers
 // 503.
 
+import { mostUrgent, type UnitState } from '#proxy/contract/live-state.ts';
 import type { LiveChange, Rejection, WireUnit } from '#proxy/contract/messages.ts';
 import {
   unitKinds,
@@ -182,6 +183,15 @@ class ThreadPlane implements ServingPlane {
 
   releaseSeries(names: readonly string[]): void {
     for (const name of names) this.kit.series.release(name);
+  }
+
+  states(): readonly UnitState[] {
+    return mostUrgent(this.allStates());
+  }
+
+  private *allStates(): Generator<UnitState> {
+    yield* this.upstreams.states();
+    yield* this.pipelines.states();
   }
 
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {

@@ -52,7 +52,11 @@ type Router = OwnerRouter<PipelineContent>;
 const most = 200;
 
 /** `query` is the query of the page, `portOffset` the number that the proxy adds to all ports. */
-export function explainRequest(units: Units, portOffset: number, query: Readonly<Record<string, string>>): unknown {
+export function explainRequest(
+  units: Units,
+  portOffset: number,
+  query: Readonly<Record<string, string>>,
+): Explanation | { readonly error: string } {
   let url: URL;
   try {
     url = new URL(query['url'] ?? '');

@@ -1,6 +1,7 @@
 // The pipelines of a data thread and their slots. Instances are reference-counted: the slot holds the current one, and each
 // running request holds its own. The last release disposes of the filters that no newer instance has taken over.
 
+import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Unit } from '#proxy/contract/units.ts';
 import { preparePipeline, type PipelineInstance, type PipelineKit } from '#proxy/pipeline/pipeline.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
@@ -34,6 +35,14 @@ export class Pipelines {
       },
       discard: () => instance.release(),
     };
+  }
+
+  *states(): Generator<UnitState> {
+    for (const { name: unit, current } of this.slots.values()) {
+      for (const { instance } of current?.filters ?? []) {
+        if (instance.states !== undefined) for (const state of instance.states()) yield { ...state, unit };
+      }
+    }
   }
 
   remove(name: string): void {

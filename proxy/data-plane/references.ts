@@ -23,6 +23,10 @@ export class References<S> {
     return this.slots.get(name) ?? null;
   }
 
+  values(): Iterable<S> {
+    return this.slots.values();
+  }
+
   add(names: Iterable<string>): void {
     for (const name of names) this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
   }

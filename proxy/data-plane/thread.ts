@@ -217,6 +217,7 @@ function bound(plane: ServingPlane): ServingPlane {
     live: (change) => plane.live(change),
     resolved: (names) => plane.resolved(names),
     releaseSeries: (names) => plane.releaseSeries(names),
+    states: () => plane.states(),
     drain: (graceMs, deadlineMs) => plane.drain(graceMs, deadlineMs),
   };
 }

@@ -2,6 +2,7 @@
 // resolves, and from endpoints units. They are updated in place, only in the upstreams that use them.
 
 import { isIP } from 'node:net';
+import type { HasStates, UnitState } from '#proxy/contract/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/contract/units.ts';
 import { ManyMap } from '#proxy/primitives/many-map.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
@@ -86,6 +87,13 @@ export class Upstreams {
     const touched = new Set<UpstreamInstance>();
     for (const name of Object.keys(names)) for (const user of this.instancesOf(`name ${name}`)) touched.add(user);
     for (const user of touched) user.setResolved(names);
+  }
+
+  *states(): Generator<UnitState> {
+    for (const slot of this.slots.values()) {
+      const instance: (UpstreamInstance & HasStates) | null = slot.current;
+      for (const state of instance?.states?.() ?? []) yield { ...state, unit: slot.name };
+    }
   }
 
   dispose(): void {

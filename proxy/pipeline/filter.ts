@@ -9,6 +9,7 @@ import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/exchange/exch
 import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
+import type { HasStates } from '#proxy/contract/live-state.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
@@ -157,7 +158,7 @@ export interface FilterScope {
   sharedByAll(key: string, slots: number): Int32Array;
 }
 
-export interface FilterInstance {
+export interface FilterInstance extends HasStates {
   /** Where only the instance knows them: the legal keys of `jumpIf` beside ``. */
   readonly results?: readonly string[];
   handle(ctx: RequestContext): HandleResult;

@@ -1,8 +1,10 @@
 // What the proxy shows of itself on its debug pages. Secrets are taken out here, where the schemas are known: those of
 // the units, and those of each filter's own spec.
 
+import { unitsOnPath } from '#proxy/contract/explanation.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { pipelineContent, unitKinds } from '#proxy/contract/units.ts';
+import { explainRequest } from '#proxy/data-plane/explain.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { redact, redactedText, shownHash } from '#proxy/primitives/redact.ts';
 import type { StreamStatus } from '#proxy/sources/source.ts';
@@ -37,8 +39,19 @@ export function describeUnits(runtime: Runtime, query: Readonly<Record<string, s
   };
 }
 
-/** All that runs, by name: for one question. */
-export function unpacked({ units }: Runtime): ReadonlyMap<string, WireUnit> {
+/** What would serve a request, with the live states on its path. */
+export async function describeRequest(
+  runtime: Runtime,
+  portOffset: number,
+  query: Readonly<Record<string, string>>,
+): Promise<unknown> {
+  const explanation = explainRequest(unpacked(runtime), portOffset, query);
+  if ('error' in explanation) return explanation;
+  const units = unitsOnPath(explanation);
+  return { ...explanation, states: (await runtime.states.collect()).filter(({ unit }) => units.includes(unit)) };
+}
+
+function unpacked({ units }: Runtime): ReadonlyMap<string, WireUnit> {
   return new Map(Array.from(units.accepted.values(), (unit) => [unit.name, unit]));
 }
 

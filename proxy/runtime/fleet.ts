@@ -23,12 +23,13 @@ interface Heard extends FleetState {
   readonly at: number;
 }
 
+type Part = () => FleetValues | Promise<FleetValues>;
 type Answer = (input: unknown, signal: AbortSignal) => unknown;
 
 export class Fleet implements FleetMember, Disposable {
   report: ((topic: string, payload: unknown) => boolean) | null = null;
   private readonly kit: FleetKit;
-  private readonly parts = new Map<TopicName, () => FleetValues>();
+  private readonly parts = new Map<TopicName, Part>();
   private readonly answers = new Map<string, Answer>();
   private readonly heard = new Map<TopicName, Heard>();
   private cancel: () => void;
@@ -39,7 +40,7 @@ export class Fleet implements FleetMember, Disposable {
   }
 
   /** `part` is asked each time that the topic is reported. */
-  reports(topic: TopicName, part: () => FleetValues): void {
+  reports(topic: TopicName, part: Part): void {
     this.parts.set(topic, part);
   }
 
@@ -90,9 +91,16 @@ export class Fleet implements FleetMember, Disposable {
   }
 
   private tell(): void {
-    for (const [name, part] of this.parts) {
-      // Merged with nothing else, it keeps to the bounds of the topic.
-      this.report?.(name, mergeValues(fleetTopics[name], [{ values: part(), ageMs: 0 }]).values);
+    if (this.report === null) return;
+    for (const [topic, part] of this.parts) {
+      const values = part();
+      if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
+      else this.send(topic, values);
     }
+  }
+
+  private send(topic: TopicName, values: FleetValues): void {
+    // Merging applies the bounds of the topic.
+    this.report?.(topic, mergeValues(fleetTopics[topic], [{ values, ageMs: 0 }]).values);
   }
 }

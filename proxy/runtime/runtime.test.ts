@@ -103,6 +103,7 @@ class World {
       releaseSeries: (names) => void this.posted.push(`release ${names.join(',')}`),
       tickets: () => undefined,
       reopenLog: () => undefined,
+      states: () => [],
       drain: () => Promise.resolve(nothingCut()),
     };
   }

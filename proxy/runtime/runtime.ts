@@ -22,6 +22,7 @@ import { Addresses } from './addresses.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet.ts';
 import { FilterEvents } from './filter-events.ts';
+import { LiveStates } from './live-states.ts';
 import { NamesInUse } from './names.ts';
 import { planChange, type Plan, type PlanKit } from './plan.ts';
 import { SharedMemory } from '#proxy/threads/shared-memory.ts';
@@ -63,6 +64,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly stale: boolean;
   readonly units: UnitTable;
   readonly fleet: Fleet;
+  readonly states: LiveStates;
   readonly threads: ThreadGroup;
   readonly memory: SharedMemory;
   /** What became of the units on disk; null = none are kept. */
@@ -94,6 +96,10 @@ export async function createRuntime(settings: RuntimeSettings, kit: RuntimeKit):
 class MainRuntime implements Runtime {
   onVerdict: ((result: ApplyResult) => void) | null = null;
   readonly units = new UnitTable();
+  readonly states = new LiveStates({
+    ofThreads: () => this.threads.states(),
+    unit: (name) => this.units.accepted.get(name),
+  });
   readonly fleet: Fleet;
   readonly threads: ThreadGroup;
   readonly memory: SharedMemory;

@@ -2,6 +2,7 @@
 // worker thread and for the data path in the main thread.
 
 import { measure } from './measure.ts';
+import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { LiveChange, Rejection } from '#proxy/contract/messages.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -20,6 +21,8 @@ export interface DataPlane {
   live(change: LiveChange): void;
   resolved(names: ResolvedNames): void;
   releaseSeries(names: readonly string[]): void;
+  /** Live states of the running units. */
+  states(): readonly UnitState[];
   /** The fleet's secret of session tickets. */
   tickets(secret: TicketSecret): void;
   /** The file of the access log was moved away. */
@@ -68,6 +71,9 @@ export function hostDataPlane(
         return;
       case 'measure':
         answer({ type: 'stats', values: measure() });
+        return;
+      case 'states':
+        answer({ type: 'states', id: message.id, states: plane.states() });
         return;
       case 'crash':
         throw new Error('the thread was asked to crash');

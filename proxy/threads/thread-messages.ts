@@ -10,6 +10,7 @@
 //   drain{deadline}     ───▶
 //                       ◀───  drained{cut}
 
+import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -55,6 +56,7 @@ export type ToThread =
   | { type: 'reopenLog' }
   /** Asks for `stats`, after a collection where Node was started with --expose-gc. */
   | { type: 'measure' }
+  | { type: 'states'; id: number }
   /** Ends the thread by an uncaught error: what tests of the restart ask for. */
   | { type: 'crash' }
   | { type: 'drain'; graceMs: number; deadlineMs: number };
@@ -64,6 +66,7 @@ export type FromThread =
   | { type: 'prepared'; id: number; rejected: readonly Rejection[] }
   | { type: 'committed'; id: number }
   | { type: 'drained'; cut: Cut }
+  | { type: 'states'; id: number; states: readonly UnitState[] }
   | { type: 'log'; level: LogLevel; fields: LogFields; message: string }
   /** What the cell `event` of a filter's counters is called. */
   | { type: 'event'; series: string; event: number; name: string }

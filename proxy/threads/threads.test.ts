@@ -50,6 +50,7 @@ class ScriptedThread {
     releaseSeries: () => undefined,
     tickets: () => undefined,
     reopenLog: () => undefined,
+    states: () => [],
     drain: () => Promise.resolve({ connections: 4, requests: 2, tunnels: 1 }),
   };
 }

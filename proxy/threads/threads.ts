@@ -6,6 +6,7 @@
 //      ▲                                          │ ends
 //      └──────────── back-off ────────────────────┘      more than 3 ends in a minute: fatal
 
+import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Rejection } from '#proxy/contract/messages.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -58,6 +59,7 @@ const maxEndsPerMinute = 3;
 const firstBackOffMs = 100;
 const maxBackOffMs = 5_000;
 const minuteMs = 60_000;
+const statesTimeoutMs = 1_500;
 
 export class ThreadGroup implements AsyncDisposable {
   /** Threads started again since the start of the process. */
@@ -141,6 +143,20 @@ export class ThreadGroup implements AsyncDisposable {
         return answer;
       });
     return (await Promise.all(answers)).flatMap((answer) => (answer?.type === 'stats' ? [answer.values] : []));
+  }
+
+  /** Live states of all serving threads. A thread that is too busy to answer is left out. */
+  async states(): Promise<UnitState[]> {
+    const id = ++this.lastId;
+    const serving = this.threads.filter((thread) => thread.serving);
+    const waiting = serving.map((thread) => this.wait(thread, `states ${id}`, null));
+    const cancel = this.options.timer(statesTimeoutMs, () => {
+      for (const thread of serving) thread.waiting.get(`states ${id}`)?.(null);
+    });
+    for (const { port } of serving) port.post({ type: 'states', id });
+    const answers = await Promise.all(waiting);
+    cancel();
+    return answers.flatMap((answer) => (answer?.type === 'states' ? answer.states : []));
   }
 
   /** Makes the thread fail by an uncaught error. */
@@ -244,6 +260,7 @@ export class ThreadGroup implements AsyncDisposable {
         return;
       case 'prepared':
       case 'committed':
+      case 'states':
         thread.waiting.get(`${message.type} ${message.id}`)?.(message);
         return;
       case 'drained':
