@@ -3,6 +3,7 @@
 // end up in the same conditions as findings of the operator.
 
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
+import { valueDiagnostics } from './value-diagnostics.ts';
 import type { Origin } from './units.ts';
 
 export type Severity = 'error' | 'warning' | 'info';
@@ -23,13 +24,7 @@ export const diagnosticCodes = {
     remedy:
       'Correct the line that the message names. The last readable version of the file is served until the process restarts.',
   },
-  PastedCharacter: {
-    severity: 'warning',
-    title: 'Typographic quote or space',
-    cause:
-      'A value is enclosed in typographic quotes, or starts or ends with a no-break space. Text copied from web pages often does.',
-    remedy: 'Replace it with `"` or a plain space. If the characters are intended, put the whole value in `"`.',
-  },
+  ...valueDiagnostics,
   FileTooLarge: {
     severity: 'error',
     title: 'File too large',

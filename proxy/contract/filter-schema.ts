@@ -51,7 +51,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   /** What a filter of the kind counts with `scope.count()`, in lower case; 40 at most. */
   readonly events?: readonly string[];
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
-  readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool'][];
+  readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];
   /** What a valid spec does here and not in Easegress, with the remedy, for whoever brings objects from there. */
   readonly unlikeEasegress?: (spec: z.infer<S>) => [path: string, message: string][];
 }

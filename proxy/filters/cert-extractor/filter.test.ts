@@ -66,6 +66,12 @@ function sent(spec: Record<string, unknown>, peer: Peer = { ...testPeer, tls }):
 }
 
 describe('CertExtractor', () => {
+  it('has the defaults of Easegress', () => {
+    expect(sent({ field: 'CommonName', certIndex: undefined, headerKey: undefined })).toContain(
+      'tls-subject-CommonName: ada',
+    );
+  });
+
   it.each([
     ['Country', ['DE']],
     ['Province', ['Bayern']],

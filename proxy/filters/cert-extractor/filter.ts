@@ -9,7 +9,7 @@ import { certExtractorSchema } from './schema.ts';
 
 export const certExtractor = defineFilter({
   schema: certExtractorSchema,
-  create({ certIndex, target, field, headerKey }) {
+  create({ certIndex, target, field, headerKey = `tls-${target}-${field}` }) {
     const lower = headerKey.toLowerCase();
     /** Values by connection, because its certificates do not change. */
     const known = new WeakMap<PeerTls, readonly string[]>();

@@ -160,3 +160,34 @@ describe('CORSAdaptor, for all other requests,', () => {
 it.each([{ allowedOrigins: ['https://*.a.*'] }, { allowedHeaders: ['X A'] }])('CORSAdaptor refuses %j', (spec) => {
   expect(corsAdaptor.schema.spec.safeParse(spec).success).toBe(false);
 });
+
+describe('CORSAdaptor reads values as people write them', () => {
+  it.each([
+    [`${shop}/`, shop, ''],
+    [`${shop}:443`, shop, ''],
+    ['https://*.example/', shop, ''],
+    ['https://bücher.example', 'https://xn--bcher-kva.example', ''],
+    [`${shop}:80`, shop, 'rejected'],
+    [`${shop}/app`, shop, 'rejected'],
+    ['*/', shop, 'rejected'],
+    ['app://local', 'null', 'rejected'],
+  ])('compares %s with the origin %s', (allowed, Origin, result) => {
+    expect(run({ allowedOrigins: [allowed] }, 'GET', { Origin }).result).toBe(result);
+  });
+
+  it.each(['put', '*'])('allows PUT with %s', (method) => {
+    expect(run({ allowedMethods: [method] }, 'PUT', { Origin: shop }).result).toBe('');
+  });
+
+  it.each<[object, string[]]>([
+    [{ allowedOrigins: [`${shop}/`, '*.example', 'null', 'capacitor://localhost', 'http://[::1]:*'] }, []],
+    [{ allowedOrigins: ['localhost:3000', `${shop}/*`] }, ['add the scheme', 'after the host']],
+    [{ allowedOrigins: [`${shop}, ${shop}`, '^https://.*$'] }, ['separate', 'regular expression']],
+    [{ allowedMethods: ['GET, PUT'], allowCredentials: true }, ['separate', 'is ignored']],
+  ])('warns about the mistakes in %j', (spec, remedies) => {
+    const { schema } = corsAdaptor;
+    expect(schema.check?.(schema.spec.parse(spec)).map(([, ...finding]) => finding)).toEqual(
+      remedies.map((remedy): unknown[] => [expect.stringContaining(remedy), 'SuspiciousValue']),
+    );
+  });
+});

@@ -2,6 +2,7 @@
 // case-insensitively, as in Easegress.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { canonicalOrigin } from './origins.ts';
 import type { CorsSpec } from './schema.ts';
 
 export class CorsPolicy {
@@ -21,11 +22,14 @@ export class CorsPolicy {
   constructor(spec: CorsSpec) {
     const origins = spec.allowedOrigins.map((origin) => origin.toLowerCase());
     this.anyOrigin = origins.length === 0 || origins.includes('*');
-    this.origins = new Set(origins);
-    this.patterns = origins
+    this.origins = new Set([...origins, ...origins.map(canonicalOrigin)]);
+    this.patterns = [...this.origins]
       .filter((origin) => origin.includes('*'))
       .map((origin) => [origin.slice(0, origin.indexOf('*')), origin.slice(origin.indexOf('*') + 1)]);
-    this.methods = spec.allowedMethods.length === 0 ? simpleMethods : spec.allowedMethods;
+    this.methods =
+      spec.allowedMethods.length === 0
+        ? simpleMethods
+        : [...new Set(spec.allowedMethods.flatMap((method) => [method, method.toUpperCase()]))];
     this.anyHeader = spec.allowedHeaders.includes('*');
     this.headers = new Set(
       spec.allowedHeaders.length === 0 ? simpleHeaders : spec.allowedHeaders.map((name) => name.toLowerCase()),
@@ -37,7 +41,7 @@ export class CorsPolicy {
   }
 
   allows(origin: string, method: string): boolean {
-    return this.allowsOrigin(origin.toLowerCase()) && (method === 'OPTIONS' || this.methods.includes(method));
+    return this.allowsOrigin(origin.toLowerCase()) && this.allowsMethod(method);
   }
 
   /** `names` is the value of Access-Control-Request-Headers. */
@@ -70,6 +74,10 @@ export class CorsPolicy {
   private grantOrigin(headers: HeaderList, origin: string): void {
     headers.append('Access-Control-Allow-Origin', this.anyOrigin ? '*' : origin);
     if (this.credentials) headers.append('Access-Control-Allow-Credentials', 'true');
+  }
+
+  private allowsMethod(method: string): boolean {
+    return method === 'OPTIONS' || this.methods.includes(method) || this.methods.includes('*');
   }
 
   private allowsOrigin(origin: string): boolean {

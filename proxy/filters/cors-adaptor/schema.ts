@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { flag, integer, list, requiredText } from '#proxy/primitives/fields.ts';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { headerName } from '../header-schema.ts';
+import { originRemedy } from './origins.ts';
 
 const origin = requiredText('Origin, such as `https://shop.example`. May contain one `*` as a wildcard.').refine(
   (value) => value.indexOf('*') === value.lastIndexOf('*'),
@@ -12,11 +13,11 @@ const origin = requiredText('Origin, such as `https://shop.example`. May contain
 
 const spec = z.strictObject({
   allowedOrigins: list(origin, 256, 'Origins whose pages may send requests; empty allows any.').default([]),
-  allowedMethods: list(requiredText('Method.', 32), 32, 'Methods that cross-origin requests may use.').default([
-    'GET',
-    'HEAD',
-    'POST',
-  ]),
+  allowedMethods: list(
+    requiredText('Method.', 32),
+    32,
+    'Methods that cross-origin requests may use; `*` allows any.',
+  ).default(['GET', 'HEAD', 'POST']),
   allowedHeaders: list(
     headerName('Header name, or `*` for any.'),
     256,
@@ -48,6 +49,28 @@ export const corsAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  check: (cors) => [...mistakesOf(cors)].map(([path, message]) => [path, message, 'SuspiciousValue']),
 });
 
 export type CorsSpec = z.infer<typeof spec>;
+
+function* mistakesOf({ allowedOrigins, allowedMethods, allowCredentials }: CorsSpec): Iterable<[string, string]> {
+  for (const [index, text] of allowedOrigins.entries()) {
+    const remedy = originRemedy(text);
+    if (remedy !== null)
+      yield [`allowedOrigins[${index}]`, `no browser sends the origin ${JSON.stringify(text)}; ${remedy}`];
+  }
+  for (const [index, text] of allowedMethods.entries()) {
+    if (/[,\s]/.test(text))
+      yield [
+        `allowedMethods[${index}]`,
+        `${JSON.stringify(text)} is not a method; make each method a separate list item`,
+      ];
+  }
+  if (allowCredentials && (allowedOrigins.length === 0 || allowedOrigins.includes('*'))) {
+    yield [
+      'allowCredentials',
+      '`allowCredentials` is ignored while any origin is allowed; list your sites in `allowedOrigins`',
+    ];
+  }
+}

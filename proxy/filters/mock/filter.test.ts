@@ -17,6 +17,10 @@ describe('Mock', () => {
     expect(run.text).toBe('héllo');
   });
 
+  it('matches every request with a rule that has no `match`, as in Easegress', () => {
+    expect(bench({ code: 204 }).send('/any').response?.status).toBe(204);
+  });
+
   it('takes its body from a ConfigMap, as it is now', () => {
     const kit = new TestKit(mock);
     const body = { valueFrom: { configMapKeyRef: { name: 'pages', key: 'closed' } } };

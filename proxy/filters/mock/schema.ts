@@ -24,7 +24,7 @@ const matchSchema = z
 const spec = z.strictObject({
   rules: list(
     z.strictObject({
-      match: matchSchema,
+      match: matchSchema.default({ headers: {}, matchAllHeaders: false }),
       code: statusCode('Status code of the response.', 200),
       headers: headerMap('Headers of the response.').default({}),
       body: sourced(text('Body of the response.', 1_048_576)).default(''),

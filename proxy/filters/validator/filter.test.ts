@@ -85,6 +85,10 @@ describe('Validator, for JSON Web Tokens,', () => {
     expect(statusOf(requiring('admin'))).toEqual(refused);
   });
 
+  it('ignores an odd last digit of the secret, as Easegress does', async () => {
+    expect(statusOf(send({ ...shared, secret: `${shared.secret}7` }, bearer(await tokenOf())))).toEqual(passed);
+  });
+
   it('tells clients without a token that they need one, and others that theirs is no good', async () => {
     const forged = await tokenOf({}, Buffer.from('another secret'));
     for (const [fields, challenge] of [
@@ -362,6 +366,7 @@ describe('Validator', () => {
     [{ jwt: { algorithm: 'HS256', secret: '00', publicKey: '00' } }, 'exclude each other'],
     [{ jwt: { algorithm: 'RS256', publicKey: 'abc' } }, 'is not in PEM format'],
     [{ jwt: { jwks: '{}' } }, 'is not a key set'],
+    [{ jwt: { algorithm: 'HS256', secret: 'abc' } }, 'the last one is ignored'],
     [{ signature: {} }, 'set `accessKeys`'],
     [{ oauth2: {} }, 'set `tokenIntrospect` or `jwt`'],
     [{ basicAuth: {} }, 'set `users`'],

@@ -10,7 +10,8 @@ import { serverUrl } from '../url-text.ts';
 import { pemOf } from './key-text.ts';
 import { valuesSchema } from './values-schema.ts';
 
-const hex = /^(?:[\da-f]{2})*$/i;
+/** Easegress ignores a last digit without a partner, and its tutorial has such a secret. */
+const hex = /^(?:[\da-f]{2,})?$/i;
 
 const keyFields = {
   algorithm: z
@@ -61,7 +62,7 @@ export type TokenSpec = Omit<JwtSpec, 'cookieName'>;
 /** The tokens of `oauth2`. */
 export const accessTokenSchema = jwtSchema.omit({ cookieName: true });
 
-type Finding = [path: string, message: string];
+export type Finding = [path: string, message: string, code?: 'SuspiciousValue'];
 
 /** What the types of the fields do not say. */
 export function checkJwt(spec: TokenSpec, path: string): Finding[] {
@@ -81,6 +82,10 @@ export function checkJwt(spec: TokenSpec, path: string): Finding[] {
   if (algorithm !== undefined && isSymmetric(algorithm) !== (key === 'secret')) {
     const right = key === 'secret' ? '`publicKey`, `jwks` or `jwksUrl`' : '`secret`';
     return [[`${path}.${key}`, `tokens with ${algorithm} are not checked with \`${key}\`; use ${right}`]];
+  }
+  if (typeof secret === 'string' && secret.length % 2 === 1) {
+    const message = '`secret` has an odd number of hex digits, so the last one is ignored; check that it is complete';
+    return [[`${path}.secret`, message, 'SuspiciousValue']];
   }
   const fault = keyFault(spec);
   return fault === null ? [] : [[`${path}.${key}`, `\`${key}\` ${fault}`]];

@@ -5,7 +5,7 @@ import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, text } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
 import { serverUrl } from '../url-text.ts';
-import { accessTokenSchema, checkJwt } from './jwt-schema.ts';
+import { accessTokenSchema, checkJwt, type Finding } from './jwt-schema.ts';
 
 export const defaultCacheDuration = '10s';
 
@@ -35,7 +35,7 @@ export const oauth2Schema = z.strictObject({
 
 export type OAuth2Spec = z.infer<typeof oauth2Schema>;
 
-export function checkOAuth2({ tokenIntrospect, jwt }: OAuth2Spec): [string, string][] {
+export function checkOAuth2({ tokenIntrospect, jwt }: OAuth2Spec): Finding[] {
   const path = 'oauth2';
   if (tokenIntrospect !== undefined && jwt !== undefined) {
     return [[path, '`tokenIntrospect` and `jwt` exclude each other; keep the one that fits the tokens']];

@@ -86,7 +86,7 @@ spec:
                     type: string
                     maxLength: 32
                     description: Method.
-                  description: Methods that cross-origin requests may use.
+                  description: Methods that cross-origin requests may use; `*` allows any.
                   x-kubernetes-list-type: atomic
                 allowedHeaders:
                   maxItems: 256

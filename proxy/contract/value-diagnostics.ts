@@ -1,0 +1,17 @@
+// The part of the catalogue (diagnostics.ts) about values that are accepted but probably mistakes.
+
+export const valueDiagnostics = {
+  PastedCharacter: {
+    severity: 'warning',
+    title: 'Typographic quote or space',
+    cause:
+      'A value is enclosed in typographic quotes, or starts or ends with a no-break space. Text copied from web pages often does.',
+    remedy: 'Replace it with `"` or a plain space. If the characters are intended, put the whole value in `"`.',
+  },
+  SuspiciousValue: {
+    severity: 'warning',
+    title: 'Value is probably a mistake',
+    cause: 'The filter runs, but it ignores the value or a part of it, or no request can match the value.',
+    remedy: 'Change the value as the message suggests.',
+  },
+} as const;
