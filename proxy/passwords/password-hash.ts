@@ -1,5 +1,5 @@
-// One stored password: which kind of hash it is, and whether another password is the same. All that `htpasswd` writes, but
-// for the DES of its option `-d`, which looks at eight characters only. The only door to `bcryptjs`.
+// Recognizes and verifies password hashes. Supports everything that `htpasswd` writes except DES (`-d`), which uses
+// only eight characters. This is the only module that imports `bcryptjs`.
 
 import { hash, timingSafeEqual } from 'node:crypto';
 import { compareSync } from 'bcryptjs';
@@ -33,7 +33,7 @@ export function hashFault(stored: string): string | null {
   return isKnown ? null : 'has a hash of an unknown kind; create a new one with `htpasswd -B`';
 }
 
-/** Whether to compare with it takes milliseconds. */
+/** Whether verification takes milliseconds. */
 export function isSlow(stored: string): boolean {
   return stored.startsWith('$') && hashFault(stored) === null && isHash(stored);
 }
@@ -63,7 +63,7 @@ export function isPassword(password: string, stored: string): boolean {
   return isSame(hash('sha1', salted, 'hex'), known.toString('hex', 0, 20));
 }
 
-/** In a time that says nothing of where they differ. */
+/** Compares in constant time. */
 function isSame(a: string, b: string): boolean {
   return timingSafeEqual(hash('sha256', a, 'buffer'), hash('sha256', b, 'buffer'));
 }

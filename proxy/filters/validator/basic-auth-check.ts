@@ -1,5 +1,5 @@
-// `basicAuth`: a name and password (RFC 7617). Who judges them is said by password-source.ts; what was found is remembered
-// here, by a digest, so that no password stays in memory.
+// Basic authentication (RFC 7617). password-source.ts verifies the credentials. Results are cached by a salted digest,
+// so that no password stays in memory.
 
 import { isUtf8 } from 'node:buffer';
 import { hash, randomBytes } from 'node:crypto';
@@ -10,7 +10,7 @@ import { type PasswordSource, passwordSource } from './password-source.ts';
 import { type Check, Refusal, unavailable } from './refusals.ts';
 import { Verdicts } from './verdicts.ts';
 
-/** Bytes of name and password. Hashes take time in proportion to their square. */
+/** Limit for name and password, in bytes. Hashing time grows with the square of the length. */
 const longest = 1024;
 
 export class BasicAuthCheck implements Check {

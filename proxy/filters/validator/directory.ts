@@ -1,6 +1,5 @@
-// Checks passwords with an LDAP directory, by logging in there as the user (a simple bind, RFC 4513 5.1.3). Each question has
-// a connection of its own, because a login belongs to its connection. The only door to `ldapts`, which is loaded when the
-// first filter needs it.
+// Checks passwords by binding to an LDAP directory as the user (RFC 4513 5.1.3). Each check has its own connection,
+// because a bind changes the identity of the connection. This is the only module that imports `ldapts`, on first use.
 
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
@@ -12,7 +11,7 @@ import { explainedLdap, isUserError } from './ldap-errors.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
 const patienceMs = 5000;
-/** At a time. */
+/** Limit on concurrent binds. */
 const mostQuestions = 64;
 
 export class Directory {
@@ -39,7 +38,7 @@ export class Directory {
 
   /** Null when the directory gives no answer. */
   async isPassword(user: string, password: string): Promise<boolean | null> {
-    // A login without a password succeeds, as nobody (RFC 4513 5.1.2).
+    // A bind without a password would succeed anonymously (RFC 4513 5.1.2).
     if (user === '' || password === '') return false;
     if (this.asking >= mostQuestions) {
       this.trouble(new Error(`${mostQuestions} logins are already waiting for the directory`));
@@ -66,14 +65,14 @@ export class Directory {
     let isLate = false;
     const deadline = setTimeout(() => {
       isLate = true;
-      // Without an error nobody would notice while it connects.
+      // While it is connecting, the client only notices a socket that is destroyed with an error.
       tcp.destroy(new Error('late'));
     }, patienceMs);
     let client: Client | null = null;
     try {
       client = new Client({
         url: `${useSSL ? 'ldaps' : 'ldap'}://directory`,
-        // Only to be sure: they end when the connection does.
+        // A fallback only: the deadline above closes the connection first.
         timeout: 2 * patienceMs,
         connectTimeout: 2 * patienceMs,
         createConnection: () => tcp,
@@ -115,7 +114,7 @@ function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof create
   return createSecureContext({ ...(cert === '' ? {} : { cert, key }), ...(ca === '' ? {} : { ca }) });
 }
 
-/** Each byte but letters and digits in hex (RFC 4514 2.4), so that no name leads out of its place. */
+/** Escapes everything but letters and digits (RFC 4514 2.4), so that a name cannot alter the rest of the DN. */
 function escaped(user: string): string {
   return Buffer.from(user)
     .toString('latin1')

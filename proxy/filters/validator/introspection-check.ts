@@ -1,5 +1,5 @@
-// `oauth2.tokenIntrospect`: the authorisation server is asked whether a token is still good (RFC 7662). What it says holds for
-// a few seconds, so it is asked once for all requests of a page.
+// `oauth2.tokenIntrospect`: asks the authorization server whether a token is active (RFC 7662). Answers are cached
+// briefly, so that all requests of a page share one call.
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
@@ -52,7 +52,7 @@ function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: stri
   const secret = scope.value(spec.clientSecret ?? '').replace(/\r?\n$/, '');
   // The `base64` command wraps its output.
   const basic = scope.value(spec.basicAuth ?? '').replace(/\s/g, '');
-  // As Easegress has it: one of the two.
+  // As in Easegress, `clientId` takes precedence over `basicAuth`.
   const client = clientId === '' ? {} : { client_id: clientId, client_secret: secret };
   const headers = {
     'Content-Type': 'application/x-www-form-urlencoded',

@@ -1,4 +1,4 @@
-// Where the keys for tokens come from: the spec, a Secret or file, or the issuer itself, which changes them from time to time.
+// Provides the keys that verify tokens: from the spec, a Secret, a file, or the issuer's rotating key set.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type JwtKeys, JwtKeyError, keysOfSet, publicKeys, secretKeys } from '#proxy/jwt/keys.ts';
@@ -8,15 +8,15 @@ import type { TokenSpec } from './jwt-schema.ts';
 import { pemOf } from './key-text.ts';
 
 export interface KeySource {
-  /** Null while the issuer has not told them. Other keys are another object. */
+  /** Null until the first successful fetch. The object is replaced when the keys change. */
   readonly value: JwtKeys | null;
-  /** Asks for newer ones. Absent = there are none. */
+  /** Fetches the keys again. Absent for fixed keys. */
   renew?(): Promise<void>;
 }
 
 type Algorithm = TokenSpec['algorithm'];
 
-/** Equal texts are the same keys, so that tokens are not forgotten when an issuer says nothing new. */
+/** Returns the same object for the same text, so that an unchanged key set does not clear the token cache. */
 const setOf = perAlgorithm(keysOfSet);
 const publicKeyOf = perAlgorithm((text, algorithm) => publicKeys(algorithm ?? 'RS256', pemOf(text)));
 

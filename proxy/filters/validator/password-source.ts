@@ -1,4 +1,4 @@
-// Who knows the users of `basicAuth`: a file of htpasswd, whose slow hashes another thread compares, or a directory.
+// Verifies passwords against an htpasswd file or an LDAP directory. Slow hashes run on another thread.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { isPassword, isSlow } from '#proxy/passwords/password-hash.ts';
@@ -12,7 +12,7 @@ import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-s
 import { Directory } from './directory.ts';
 import type { Verdict } from './verdicts.ts';
 
-/** What is known at once, or how to find out; then null = there is no answer now. */
+/** Returns the result, or a function that looks it up and resolves to null if that fails. */
 export type PasswordSource = (user: string, password: string) => boolean | (() => Promise<Verdict | null>);
 
 /** Throws when the users cannot be read. */
@@ -35,7 +35,7 @@ function inFile(users: Users): PasswordSource {
     if (!isSlow(stored)) return isPassword(password, stored);
     return async () => {
       const isGood = await slowHashes.isPassword(users, password, stored);
-      // Other users make another filter.
+      // The result never expires, because a change of users rebuilds the filter.
       return isGood === null ? null : { isGood, until: Number.POSITIVE_INFINITY };
     };
   };

@@ -1,6 +1,5 @@
-// Judges JSON Web Tokens by a spec: signature, times, issuer, audience and other claims. Tokens that were found valid are
-// remembered until they expire, so that clients that send theirs with each request cost little. The memory belongs to this
-// instance: other settings, keys or filters have another one.
+// Validates JSON Web Tokens: signature, times, issuer, audience and other claims. Valid tokens are cached until they
+// expire. The cache is never shared between filters, settings or keys.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
@@ -28,7 +27,7 @@ export const tokenFaults = {
 
 export type TokenFault = keyof typeof tokenFaults;
 
-/** What newer keys may change. */
+/** Failures that a key refresh may resolve. */
 const mayBeNewer: ReadonlySet<TokenFault> = new Set(['algorithm', 'key', 'signature', 'unavailable']);
 
 /** In characters: some two thousand tokens. */
@@ -36,7 +35,7 @@ const remembered = 2 * 1024 * 1024;
 
 export class TokenRules {
   private readonly source: KeySource;
-  /** With which the tokens were checked that are remembered. */
+  /** The keys that verified the cached tokens. */
   private keys: JwtKeys | null = null;
   private readonly seen = new RecentTexts<ValidToken>(remembered);
   private readonly issuer: string;
@@ -114,7 +113,7 @@ function memberOf(value: unknown, name: string): unknown {
   return (value as Readonly<Record<string, unknown>>)[name];
 }
 
-/** A text, number or truth value, or several in a list. */
+/** Reads a string, number or boolean, or a list of them. */
 function textsOf(value: unknown): string[] {
   if (Array.isArray(value)) return value.flatMap((each: unknown) => (Array.isArray(each) ? [] : textsOf(each)));
   return ['string', 'number', 'boolean'].includes(typeof value) ? [String(value)] : [];

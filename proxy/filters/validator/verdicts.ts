@@ -1,6 +1,5 @@
-// What was found out about credentials by somebody else: another thread, a directory, an authorisation server. Verdicts are
-// remembered for a time, and requests that come with the same credentials meanwhile share one question. They belong to one
-// instance of a filter, so other settings never profit from them.
+// Caches the results of slow credential checks: password hashes, LDAP and introspection. Concurrent requests with the
+// same credentials share one check. Each filter instance has its own cache.
 
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
 
@@ -14,7 +13,7 @@ export interface Verdict {
 const remembered = 1024 * 1024;
 
 export class Verdicts<V extends Verdict> {
-  /** Apart, so that a crowd with bad credentials does not push out the others. */
+  /** Separate caches, so that a flood of bad credentials cannot evict good ones. */
   private readonly good = new RecentTexts<V>(remembered);
   private readonly bad = new RecentTexts<V>(remembered);
   private readonly pending = new Map<string, Promise<V | null>>();
