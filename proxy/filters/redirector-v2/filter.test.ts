@@ -42,6 +42,13 @@ describe('RedirectorV2', () => {
     expect(run(spec).response?.headers.get('location')).toBe(expected);
   });
 
+  it.each([
+    [prefix(''), '/docs.other.test', '//new.test/.other.test'],
+    [{ path: { type: 'ReplaceFullPath', replaceFullPath: 'home' } }, '/docs', '//new.test/home'],
+  ])('keeps the path out of the host with %j', (spec, target, expected) => {
+    expect(run({ ...spec, hostname: 'new.test' }, target, '/docs').response?.headers.get('location')).toBe(expected);
+  });
+
   it('keeps the brackets of an IPv6 address', () => {
     expect(run({ scheme: 'https' }, '/', '', '[::1]:80').response?.headers.get('location')).toBe('https://[::1]/');
   });
@@ -54,6 +61,8 @@ describe('RedirectorV2', () => {
     ['/docs', '/guide', '/docs2', '/guide2'],
     ['/docs/', '/guide', '/docs/a', '/guide/a'],
     ['/docs/', '/guide/', '/docs/a', '/guide/a'],
+    ['/docs', '', '/docs?a', '/?a'],
+    ['/docs', '', '/docshttps://other.test', '/https://other.test'],
     ['/two words', '/a', '/two%20words/b', '/a/b'],
   ])('replaces the prefix %s by %s in %s', (pathPrefix, replacement, target, expected) => {
     expect(run(prefix(replacement), target, pathPrefix).response?.headers.get('location')).toBe(expected);

@@ -26,6 +26,14 @@ describe('Redirector', () => {
     expect(answer.response?.headers.get('location')).toBe('/b?x=1');
   });
 
+  it.each([
+    ['^/old(.*)', '/old', '/'],
+    ['^/old(.*)', '/old?a', '/?a'],
+    ['^(.*)/$', '/', undefined],
+  ])('does not loop when %s leaves no path of %s', (match, target, expected) => {
+    expect(location({ match, replacement: '$1' }, target)).toBe(expected);
+  });
+
   it('lets a URL pass that stays as it is', () => {
     const { result, end, response } = run({ match: '^/a', replacement: '/b' }, '/c');
     expect([result, end, response]).toEqual(['', 'passed', null]);

@@ -15,7 +15,10 @@ export const redirector = defineFilter({
     const regexp = compile(match);
     const toLocation = compileLocation(replacement, matchPart === 'full');
     const replaced = (text: string): string | null => {
-      const result = regexp.replaceAll(text, replacement);
+      const rest = regexp.replaceAll(text, replacement);
+      // A Location without a path refers to the current path, so the client would loop.
+      const lostPath = rest === '' || (rest.startsWith('?') && !replacement.startsWith('?'));
+      const result = lostPath ? `/${rest}` : rest;
       return result === text ? null : toLocation(result);
     };
     return {
