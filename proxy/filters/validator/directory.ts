@@ -6,7 +6,6 @@ import { type ConnectionOptions, connect as connectTls, createSecureContext } fr
 import type { Client } from 'ldapts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
-import { fileText } from '../file-text.ts';
 import { explainedLdap, isUserError } from './ldap-errors.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
@@ -99,7 +98,7 @@ export class Directory {
 
 function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof createSecureContext> {
   const read = (field: SourcedText = ''): string =>
-    typeof field === 'string' ? Buffer.from(field, 'base64').toString() : fileText(scope.bytes(field));
+    typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
   const {
     certBase64: cert,
     keyBase64: key,
