@@ -1393,9 +1393,52 @@ spec:
                   properties:
                     minLength:
                       type: integer
-                      description: Minimum size in bytes of a response to compress.
+                      description: Minimum size in bytes of a response to compress. Responses of unknown size are always compressed.
                       format: int64
-                  description: Compresses responses with gzip.
+                    encodings:
+                      maxItems: 3
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                      description: Depends on the filter kind.
+                      x-kubernetes-list-type: atomic
+                    contentTypes:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 256
+                        description: A media type or a pattern.
+                      description: Depends on the filter kind.
+                      x-kubernetes-list-type: atomic
+                    excludedContentTypes:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 256
+                        description: A media type or a pattern.
+                      description: Content types that are never compressed.
+                      x-kubernetes-list-type: atomic
+                    levels:
+                      type: object
+                      properties:
+                        gzip:
+                          type: integer
+                          description: 'Level of gzip. Default: 4.'
+                          format: int32
+                        br:
+                          type: integer
+                          description: 'Level of brotli. Default: 4.'
+                          format: int32
+                        zstd:
+                          type: integer
+                          description: 'Level of zstd. Default: 3.'
+                          format: int32
+                      description: Higher levels make responses smaller and take more CPU.
+                      x-kubernetes-preserve-unknown-fields: true
+                  description: Compresses responses for clients that accept it.
                   x-kubernetes-preserve-unknown-fields: true
                 maxIdleConns:
                   type: integer
@@ -1403,7 +1446,7 @@ spec:
                   format: int32
                 maxRedirection:
                   type: integer
-                  description: Maximum number of redirects to follow. 0 returns redirects to the client.
+                  description: Maximum number of redirects to follow within the pool. 0 returns redirects to the client.
                   format: int32
                 serverMaxBodySize:
                   type: integer

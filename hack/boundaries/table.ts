@@ -49,9 +49,11 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
+  'proxy/compression': { rooms: ['proxy/exchange', 'proxy/pipeline/content-fields.ts'] },
   // Of a filter: its own folder, the shared matcher, and contract types.
   'proxy/filters': {
     rooms: [
+      'proxy/compression',
       'proxy/exchange',
       'proxy/jwt',
       'proxy/passwords',

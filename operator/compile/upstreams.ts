@@ -162,6 +162,7 @@ function upstreamOf(
     maxIdleConnsPerHost: around.maxIdleConnsPerHost ?? 1024,
     ...(pool.proxyProtocol === undefined ? {} : { proxyProtocol: pool.proxyProtocol }),
     ...policiesOf(pool, filter.policies),
+    ...(use.redirects ? { redirects: use.redirects } : {}),
     tls: around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values),
   };
   return { content, found };

@@ -102,11 +102,6 @@ describe('Pipeline says what is wrong:', () => {
       `NotYetActive ${entry}.pools[0].memoryCache`,
       'no effect',
     ],
-    [
-      'a mirror',
-      proxy({ mirrorPool: { servers: [server], filter: { urls: [{ url: { prefix: '/' } }] } } }),
-      `NotYetActive ${entry}.mirrorPool`,
-    ],
     ['a health check', pool({ healthCheck: { interval: '1s' } }), `NotYetActive ${entry}.pools[0].healthCheck`],
     ['a slip in what checks servers', proxy({ mtsl: {} }), `UnknownProtectingField ${entry}.mtsl`, '`mtls`'],
     ['a half certificate', proxy({ mtls: { certBase64: 'YQ==' } }), `InvalidField ${entry}.mtls`, '`keyBase64`'],

@@ -12,6 +12,8 @@ export interface PoolUse {
   readonly pool: Readonly<Record<string, unknown>>;
   /** Verifies certificates without `mtls` also in Easegress's own form, because Easegress does so here. */
   readonly verifies?: true;
+  /** Maximum number of redirects that the pool follows. */
+  readonly redirects?: number;
 }
 
 /** A field whose machinery is not built. A protecting one makes the object refused instead of served without it. */
@@ -50,6 +52,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly runsModule?: true;
   /** What a filter of the kind counts with `scope.count()`, in lower case; 40 at most. */
   readonly events?: readonly string[];
+  /** Whether a filter with this spec has anything to count. Others take no counters. The spec has not been validated. */
+  readonly counts?: (spec: Readonly<Record<string, unknown>>) => boolean;
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
   readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];
   /** What a valid spec does here and not in Easegress, with the remedy, for whoever brings objects from there. */

@@ -310,6 +310,8 @@ export const upstreamContent = z.strictObject({
   proxyProtocol: z.enum(['v1', 'v2']).optional(),
   /** Absent = only what was certainly not acted upon is sent again, once. */
   retry: upstreamRetry.optional().meta({ since: 10 }),
+  /** Maximum number of redirects to follow. */
+  redirects: z.number().int().min(1).optional().meta({ since: 12 }),
   /** Absent = all requests are sent. */
   breaker: upstreamBreaker.optional().meta({ since: 11 }),
   /** Until the head of the answer, all attempts together. Absent = any time. */

@@ -2,6 +2,7 @@
 // thread-entry.ts when running from sources, and by the entry point of the command in a bundle.
 
 import { parentPort, workerData } from 'node:worker_threads';
+import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
@@ -97,7 +98,11 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       ...clock,
       random: Math.random,
       connectPolicy,
-      common: { now: processNow, counters: (key, slots) => arena.counters(key, slots) },
+      common: {
+        now: processNow,
+        counters: (key, slots) => arena.counters(key, slots),
+        count: (upstream, event) => addOne(series.handle(upstreamEventSeries(upstream)), upstreamEvents.indexOf(event)),
+      },
       idle: countedIdle(series.thread),
       bodyIdleMs: start.upstreamIdle ?? 0,
       ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),

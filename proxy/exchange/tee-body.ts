@@ -12,38 +12,38 @@ import { Pieces } from './pieces.ts';
 export class TeeBody extends BodyRelay {
   /** The body for the second reader. */
   readonly second: Body;
-  private readonly copy: SecondCopy;
+  private readonly follower: SecondCopy;
 
   /** `bound`: how many bytes to buffer for the second reader. */
   constructor(source: Body, bound: number) {
     super(source);
-    this.copy = new SecondCopy(source, bound);
-    this.second = this.copy;
+    this.follower = new SecondCopy(source, bound);
+    this.second = this.follower;
   }
 
   override chunk(data: Buffer): void {
     if (this.over) return;
     this.sink?.chunk(data);
-    this.copy.push(data);
+    this.follower.push(data);
   }
 
   override end(trailers: HeaderList | null): void {
     if (this.over) return;
     super.end(trailers);
-    this.copy.finish(trailers);
+    this.follower.finish(trailers);
   }
 
   override error(cause: ProxyError): void {
     if (this.over) return;
     super.error(cause);
-    this.copy.fail(cause);
+    this.follower.fail(cause);
   }
 
   /** Ends the body for both readers. */
   override cancel(cause: ProxyError | null): void {
     if (this.over) return;
     super.cancel(cause);
-    this.copy.fail(cause ?? new ProxyError('Internal', 'the first reader of the body has left'));
+    this.follower.fail(cause ?? new ProxyError('Internal', 'the first reader of the body has left'));
   }
 }
 

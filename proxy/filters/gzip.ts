@@ -1,9 +1,11 @@
-// Compresses and decompresses bodies while they stream.
+// The fields `compress` and `decompress` of filters, which apply gzip to a body while it streams.
 
-import { constants, createGunzip, createGzip, type Gzip } from 'node:zlib';
+import { createGunzip, createGzip } from 'node:zlib';
+import { CompressedBody } from '#proxy/compression/compressed-body.ts';
+import { negotiate } from '#proxy/compression/negotiate.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { transformRequest, transformResponse } from '#proxy/pipeline/transform.ts';
+import { transformRequest, transformResponse, wrapResponseBody } from '#proxy/pipeline/transform.ts';
 import { addVary } from './vary.ts';
 
 export function compressRequest(request: PipelineRequest): void {
@@ -14,13 +16,12 @@ export function compressRequest(request: PipelineRequest): void {
 
 /** `request` is the one that the response belongs to. */
 export function compressResponse(response: PipelineResponse, request: PipelineRequest | null): void {
-  const { headers, body } = response;
-  if (isCoded(headers) || isFixed(headers)) return;
+  const { headers } = response;
+  if (!mayCompress(headers)) return;
   addVary(headers, 'Accept-Encoding');
   if (request !== null && !acceptsGzip(request.headers)) return;
-  // A body of unknown length may be a live stream, such as server-sent events, whose parts must not be delayed.
-  const live = body !== null && body.length < 0;
-  if (transformResponse(response, () => gzipOf(live))) headers.set('Content-Encoding', 'gzip');
+  if (wrapResponseBody(response, (body) => new CompressedBody(body, 'gzip', level)))
+    headers.set('Content-Encoding', 'gzip');
 }
 
 /** Returns false if the body is not compressed with gzip. */
@@ -34,10 +35,6 @@ export function decompressResponse(response: PipelineResponse): boolean {
 
 /** The fastest one. */
 const level = 1;
-
-function gzipOf(live: boolean): Gzip {
-  return createGzip({ level, flush: live ? constants.Z_SYNC_FLUSH : constants.Z_NO_FLUSH });
-}
 
 function decoded(headers: HeaderList): true {
   headers.delete('content-encoding');
@@ -55,8 +52,9 @@ export function isGzip(headers: HeaderList): boolean {
 }
 
 /** `no-transform` forbids changes (RFC 9111 5.2.2.6), and gRPC has its own compression. */
-function isFixed(headers: HeaderList): boolean {
-  return (
+export function mayCompress(headers: HeaderList): boolean {
+  return !(
+    isCoded(headers) ||
     /\bno-transform\b/i.test(headers.getAll('cache-control').join(',')) ||
     /^application\/grpc/i.test(headers.get('content-type') ?? '')
   );
@@ -65,13 +63,5 @@ function isFixed(headers: HeaderList): boolean {
 /** Without Accept-Encoding, any coding is acceptable (RFC 9110 12.5.3). */
 function acceptsGzip(headers: HeaderList): boolean {
   const stated = headers.getAll('accept-encoding');
-  if (stated.length === 0) return true;
-  let any = false;
-  for (const entry of stated.join(',').toLowerCase().split(',')) {
-    const [coding = '', ...parameters] = entry.split(';').map((part) => part.trim());
-    const accepted = !parameters.some((parameter) => /^q=0(?:\.0*)?$/.test(parameter));
-    if (coding === 'gzip' || coding === 'x-gzip') return accepted;
-    if (coding === '*') any = accepted;
-  }
-  return any;
+  return stated.length === 0 || negotiate(stated.join(','), ['gzip']).length > 0;
 }

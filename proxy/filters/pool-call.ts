@@ -64,7 +64,7 @@ export function failuresOf(codes: readonly number[]): Uint8Array {
   return failures;
 }
 
-/** What counts where nothing is stated; one for all pools. */
+/** The default, shared by all pools. */
 const serverErrors = new Uint8Array(1000).fill(1, 500);
 
 /** One request on its way through this filter. */
@@ -92,14 +92,11 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
     return this.turn;
   }
 
-  /** One that is told by a forwarding header has no port that anybody knows. */
   get client(): RelayedClient {
-    const { realIp, peer } = this.ctx;
-    const { address, port, localAddress, localPort } = peer;
-    return { address: realIp, port: realIp === address ? port : 0, localAddress, localPort };
+    return relayedClientOf(this.ctx);
   }
 
-  /** None where a proxy in front sends the requests of many clients: each would be served as the one that logged in. */
+  /** Null if the connection carries requests of many clients, because they would all share one login. */
   get link(): ClientLink | null {
     const { memory } = this.ctx.peer;
     return memory === undefined || memory.shared ? null : memory;
@@ -164,6 +161,12 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
   }
 }
 
+/** The port of a client is unknown if its address comes from a forwarding header. */
+export function relayedClientOf({ realIp, peer }: RequestContext): RelayedClient {
+  const { address, port, localAddress, localPort } = peer;
+  return { address: realIp, port: realIp === address ? port : 0, localAddress, localPort };
+}
+
 /** Answers in place of the upstream: a response that another filter had made only changes its status. */
 export function failCall(ctx: RequestContext, error: ProxyError): string {
   const earlier = ctx.response;
@@ -178,7 +181,6 @@ export function failCall(ctx: RequestContext, error: ProxyError): string {
   return resultOf(error);
 }
 
-/** Reference 3.1.6. */
 function resultOf(error: ProxyError): string {
   if (error.source === 'downstream') return 'clientError';
   if (error.source === 'internal') return 'internalError';

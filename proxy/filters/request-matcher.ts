@@ -1,5 +1,5 @@
-// Whether a candidate pool takes a request: by headers and URLs, or a share of 1000 by hash or chance (reference
-// 3.1.3). Made once per pool when the filter is built.
+// Decides whether a candidate or mirror pool takes a request: by headers and URLs, or by a share that is hashed or random.
+// The hash is that of Easegress, so clients stay in their group after a migration.
 
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';

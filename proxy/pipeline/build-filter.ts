@@ -51,13 +51,13 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   const spec = parseSpec(definition, content, path);
   const values = valuesOf(content, place);
   const ofKind = former?.kind === content.kind ? former : undefined;
-  const { events = noEvents } = definition.schema;
+  const { events = noEvents, counts } = definition.schema;
   const scope = new BuiltScope(content, values, {
     unit,
     kit,
     upstreams,
     former: ofKind?.backgrounds ?? null,
-    events,
+    events: counts?.(spec) === false ? noEvents : events,
   });
   const hold = (instance: FilterInstance): HeldFilter => {
     if (ofKind !== undefined) instance.inherit?.(ofKind.instance);

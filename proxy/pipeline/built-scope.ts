@@ -96,8 +96,12 @@ export class BuiltScope implements FilterScope {
     this.countEvent = events.length === 0 ? undefined : kit.counter?.(eventSeries(unit.name, name, kind));
   }
 
+  hasUpstream(path: string): boolean {
+    return Object.hasOwn(this.upstreams, path);
+  }
+
   upstream(path: string): Upstream {
-    const upstream = Object.hasOwn(this.upstreams, path) ? this.upstreams[path] : undefined;
+    const upstream = this.hasUpstream(path) ? this.upstreams[path] : undefined;
     if (upstream === undefined) throw new Error(`no upstream for ${path}`);
     return upstream;
   }

@@ -118,6 +118,8 @@ export interface FilterScope {
   readonly id: string;
   /** Upstream of the pool at that path of the spec (`pools[0]`). Throws when there is none: a bug of ours. */
   upstream(path: string): Upstream;
+  /** False for a pool that the operator's version does not support. */
+  hasUpstream(path: string): boolean;
   /** The text that a `sourced` field of the spec has or refers to. Only while `create` runs. */
   value(field: SourcedText): string;
   /** The same as bytes, for what is no text. */

@@ -37,9 +37,18 @@ export function transformResponse(
   transform: MakeStream | ChunkTransform,
   validators: Validators = 'weaken',
 ): boolean {
+  return wrapResponseBody(response, (body) => transformed(body, transform, 'UpstreamProtocol'), validators);
+}
+
+/** The same for a transform that is a Body itself. */
+export function wrapResponseBody(
+  response: PipelineResponse,
+  wrap: (body: Body) => Body,
+  validators: Validators = 'weaken',
+): boolean {
   const { body, headers, status } = response;
   if (status === 206 || status === 101) return false;
-  if (body !== null) response.body = transformed(body, transform, 'UpstreamProtocol');
+  if (body !== null) response.body = wrap(body);
   else if (status !== 304 && !(Number(headers.get('content-length')) > 0)) return false;
   dropLengthAndDigests(headers);
   // The origin would cut its own bytes, not these.

@@ -22,7 +22,14 @@ export interface SeriesFamily {
 /** Of filters: each event has a cell, so there are 40 at most. */
 export interface EventFamily {
   readonly events: readonly (string | undefined)[];
+  /** Default: `filter`. */
+  readonly of?: keyof typeof eventHelp;
 }
+
+const eventHelp = {
+  filter: 'Events that filters count; their READMEs say which.',
+  upstream: 'Events of the policies of upstreams, such as retries and changes of circuit breakers.',
+} as const;
 
 interface Slot {
   readonly name: string;
@@ -182,7 +189,9 @@ export class SeriesTable {
 
   readonly collect: Collector = (out) => {
     for (const family of this.options.families) this.collectFamily(family, out);
-    if (this.filters > 0) this.collectEvents(out);
+    if (this.filters === 0) return;
+    this.collectEvents('filter', out);
+    this.collectEvents('upstream', out);
   };
 
   private take(): number {
@@ -212,11 +221,11 @@ export class SeriesTable {
     return total;
   }
 
-  private collectEvents(out: string[]): void {
-    const name = 'easegress_filter_events_total';
-    familyHead(out, { name, help: 'Events that filters count; their READMEs say which.' }, 'counter');
+  private collectEvents(of: keyof typeof eventHelp, out: string[]): void {
+    const name = `easegress_${of}_events_total`;
+    familyHead(out, { name, help: eventHelp[of] }, 'counter');
     for (const { family, index, labelValue } of this.slots.values()) {
-      if (!('events' in family)) continue;
+      if (!('events' in family) || (family.of ?? 'filter') !== of) continue;
       const cells = this.sum(index);
       for (const [at, event] of family.events.entries()) {
         const value = cells[at] ?? 0;

@@ -1,8 +1,8 @@
-// Which filters count events of their own (`events` of their schema), and where: main gives each a slot in the table of
-// counters, and takes it back when the filter is gone from its pipeline.
+// Gives a slot in the table of counters to each filter and upstream that counts events, and frees it when they are gone.
 
 import { eventSeries } from '#proxy/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
+import { countingFields, upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { escapeLabel } from '#proxy/process/metrics.ts';
 import type { EventFamily, SeriesTable } from '#proxy/process/series-table.ts';
@@ -16,7 +16,7 @@ const families = new Map<string, EventFamily>(
 
 export class FilterEvents {
   private readonly table: SeriesTable;
-  /** Pipeline unit → names in the table. */
+  /** Unit → names in the table. */
   private readonly byUnit = new Map<string, ReadonlySet<string>>();
 
   constructor(table: SeriesTable) {
@@ -27,10 +27,9 @@ export class FilterEvents {
   assign(units: readonly WireUnit[]): Record<string, number> {
     const slots: Record<string, number> = {};
     for (const unit of units) {
-      for (const { name, kind, series } of countingFilters(unit)) {
-        const labels = { pipeline: labelOf(unit), filter: name, kind };
+      for (const { series, family, labels } of countersOf(unit)) {
         const text = Object.entries(labels).map(([label, value]) => `${label}="${escapeLabel(value)}"`);
-        const slot = this.table.assign(series, families.get(kind) ?? { events: [] }, text.join(','));
+        const slot = this.table.assign(series, family, text.join(','));
         if (slot !== null) slots[series] = slot;
       }
     }
@@ -39,7 +38,7 @@ export class FilterEvents {
 
   /** What came of a change. */
   settle(accepted: readonly WireUnit[], removes: readonly string[]): void {
-    for (const unit of accepted) this.replace(unit.name, new Set(countingFilters(unit).map(({ series }) => series)));
+    for (const unit of accepted) this.replace(unit.name, new Set(countersOf(unit).map(({ series }) => series)));
     for (const name of removes) this.replace(name, noSeries);
   }
 
@@ -52,20 +51,34 @@ export class FilterEvents {
 
 const noSeries: ReadonlySet<string> = new Set();
 
-interface CountingFilter {
-  readonly name: string;
-  readonly kind: string;
+interface Counters {
   readonly series: string;
+  readonly family: EventFamily;
+  readonly labels: Readonly<Record<string, string>>;
 }
 
-/** The data threads check contents by a schema; here whatever looks like a filter is one. */
-function countingFilters({ kind, name: unit, content }: WireUnit): readonly CountingFilter[] {
-  if (kind !== 'pipeline') return none;
-  const { filters: stated } = (content ?? {}) as { readonly filters?: unknown };
-  if (!Array.isArray(stated)) return none;
-  return (stated as readonly Partial<CountingFilter>[]).flatMap(({ name = '', kind: filterKind = '' }) =>
-    families.has(filterKind) ? [{ name, kind: filterKind, series: eventSeries(unit, name, filterKind) }] : [],
-  );
+interface StatedFilter {
+  readonly name?: string;
+  readonly kind?: string;
+  readonly spec?: Readonly<Record<string, unknown>> | null;
 }
 
-const none: readonly CountingFilter[] = [];
+const upstreamFamily: EventFamily = { events: upstreamEvents, of: 'upstream' };
+const none: readonly Counters[] = [];
+
+/** The content has not been validated yet: the data threads do that. */
+function countersOf(unit: WireUnit): readonly Counters[] {
+  if (unit.kind !== 'upstream' && unit.kind !== 'pipeline') return none;
+  const content = (unit.content ?? {}) as Readonly<Record<string, unknown>>;
+  if (unit.kind === 'upstream' && countingFields.some((field) => content[field] !== undefined)) {
+    return [{ series: upstreamEventSeries(unit.name), family: upstreamFamily, labels: { upstream: labelOf(unit) } }];
+  }
+  if (!Array.isArray(content['filters'])) return none;
+  return (content['filters'] as readonly StatedFilter[]).flatMap(({ name = '', kind = '', spec }) => {
+    const family = families.get(kind);
+    if (family === undefined || filters.get(kind)?.schema.counts?.(spec ?? {}) === false) return none;
+    return [
+      { series: eventSeries(unit.name, name, kind), family, labels: { pipeline: labelOf(unit), filter: name, kind } },
+    ];
+  });
+}

@@ -1,23 +1,17 @@
-// What the policies of a pool do with a request, from the outside in: circuit breaker, time limit, retries. Upstreams
-// without policies have none of this.
+// Applies the policies of a pool to a request, from the outside in: circuit breaker, time limit, redirects, retries.
+// Upstreams without policies skip this file.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
+import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
+import { CallbackRelay } from './callback-relay.ts';
 import { breakerWords, CircuitBreaker, notPermitted } from './circuit-breaker.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
+import { Redirects } from './redirects.ts';
 import { isFailure, RetriedCall, type RetryOwner } from './retry.ts';
-import type {
-  ClientLink,
-  FailedAttempt,
-  RelayedClient,
-  UpstreamCall,
-  UpstreamCallbacks,
-  UpstreamRequest,
-} from './upstream.ts';
+import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
 /** What all data threads have in common. */
 export interface SharedCounters {
@@ -25,6 +19,7 @@ export interface SharedCounters {
   now(): number;
   /** The same ones for the same key. */
   counters(key: string, slots: number): Int32Array;
+  count?(upstream: string, event: UpstreamEvent): void;
 }
 
 export class Policies {
@@ -33,6 +28,7 @@ export class Policies {
   readonly shared: SharedCounters;
   readonly codes: readonly number[];
   private readonly retry: UpstreamContent['retry'];
+  private readonly redirects: Redirects | null;
   private readonly title: string;
   private readonly owner: RetryOwner;
 
@@ -46,6 +42,7 @@ export class Policies {
     this.shared = kit.shared;
     this.limits = kit.limits;
     this.retry = retry;
+    this.redirects = content.redirects === undefined ? null : new Redirects(content, this.sendWithRetries.bind(this));
     this.title = title;
     this.codes = breaker?.codes ?? [];
     // With the policy in its key, a circuit outlives all changes but those of its policy.
@@ -70,6 +67,10 @@ export class Policies {
   }
 
   sendInside(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
+    return this.redirects?.send(request, callbacks) ?? this.sendWithRetries(request, callbacks);
+  }
+
+  private sendWithRetries(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
     const { retry, owner } = this;
     if (retry === undefined) return owner.attempt(request, callbacks, null);
     return new RetriedCall(owner, retry, request, callbacks).begin();
@@ -77,21 +78,19 @@ export class Policies {
 }
 
 /** A request that the breaker watches, the time limit, or both. Over when the head is there. */
-class GuardedCall implements UpstreamCall, UpstreamCallbacks, Deadline {
+class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   due = 0;
   previous: Deadline | null = null;
   next: Deadline | null = null;
   private readonly policies: Policies;
   private readonly permit: number;
-  private readonly callbacks: UpstreamCallbacks;
   private readonly startedAt: number;
-  private call: UpstreamCall | null = null;
   private over = false;
 
   constructor(policies: Policies, permit: number, callbacks: UpstreamCallbacks) {
+    super(callbacks);
     this.policies = policies;
     this.permit = permit;
-    this.callbacks = callbacks;
     this.startedAt = policies.shared.now();
   }
 
@@ -101,34 +100,10 @@ class GuardedCall implements UpstreamCall, UpstreamCallbacks, Deadline {
     return this;
   }
 
-  get endpoint(): string {
-    return this.call?.endpoint ?? '';
-  }
-
   /** By the client, which is no fault of the server, or by a filter with a time-out of its own. */
   cancel(cause: ProxyError): void {
     this.end(cause.source === 'upstream' ? true : null);
     this.call?.cancel(cause);
-  }
-
-  get link(): ClientLink | null {
-    return this.callbacks.link ?? null;
-  }
-
-  get client(): RelayedClient | undefined {
-    return this.callbacks.client;
-  }
-
-  get account(): BodyAccount | null {
-    return this.callbacks.account ?? null;
-  }
-
-  inform(status: number, headers: HeaderList): void {
-    this.callbacks.inform(status, headers);
-  }
-
-  repeated(attempt: FailedAttempt): void {
-    this.callbacks.repeated?.(attempt);
   }
 
   head(head: ResponseHead, body: Body | null): void {

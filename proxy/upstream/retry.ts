@@ -8,13 +8,12 @@
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/exchange/error.ts';
-import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { idempotent } from './call.ts';
+import { CallbackRelay } from './callback-relay.ts';
 import type { Clock } from './deadlines.ts';
 import { discardAnswer } from './discard.ts';
 import type { RetryBudget } from './retry-budget.ts';
-import type { ClientLink, RelayedClient, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
+import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
 export type RetryPolicy = NonNullable<UpstreamContent['retry']>;
 
@@ -31,21 +30,19 @@ const longestWaitMs = 60_000;
 /** Another attempt would end the same way. */
 const final: ReadonlySet<ProxyErrorCode> = new Set(['ConnectForbidden', 'UpstreamTooLarge', 'UpgradeRefused']);
 
-export class RetriedCall implements UpstreamCall, UpstreamCallbacks {
+export class RetriedCall extends CallbackRelay implements UpstreamCall {
   private readonly owner: RetryOwner;
   private readonly policy: RetryPolicy;
   private readonly request: UpstreamRequest;
-  private readonly callbacks: UpstreamCallbacks;
-  private call: UpstreamCall | null = null;
   private attempts = 0;
   private failed: Set<string> | null = null;
   private cancelWait: (() => void) | null = null;
 
   constructor(owner: RetryOwner, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
+    super(callbacks);
     this.owner = owner;
     this.policy = policy;
     this.request = request;
-    this.callbacks = callbacks;
   }
 
   begin(): this {
@@ -54,34 +51,10 @@ export class RetriedCall implements UpstreamCall, UpstreamCallbacks {
     return this;
   }
 
-  // ── for the caller ──
-
-  get endpoint(): string {
-    return this.call?.endpoint ?? '';
-  }
-
   cancel(cause: ProxyError): void {
     this.cancelWait?.();
     this.cancelWait = null;
     this.call?.cancel(cause);
-  }
-
-  // ── for the attempt ──
-
-  get link(): ClientLink | null {
-    return this.callbacks.link ?? null;
-  }
-
-  get client(): RelayedClient | undefined {
-    return this.callbacks.client;
-  }
-
-  get account(): BodyAccount | null {
-    return this.callbacks.account ?? null;
-  }
-
-  inform(status: number, headers: HeaderList): void {
-    this.callbacks.inform(status, headers);
   }
 
   head(head: ResponseHead, body: Body | null): void {
@@ -112,8 +85,7 @@ export class RetriedCall implements UpstreamCall, UpstreamCallbacks {
     const { policy, request, owner } = this;
     if (this.attempts >= policy.attempts) return false;
     const { body, method } = request;
-    // Whoever wants attempts has had the body kept (`ctx.keepBody`).
-    if (body !== null && !('copy' in body && (body as RepeatableBody).repeatable)) return false;
+    if (!canResend(body)) return false;
     const unsent = cause !== null && (cause.retry === 'unsent' || cause.code === 'NoEndpoint');
     if (cause !== null && (final.has(cause.code) || (cause.source !== 'upstream' && !unsent))) return false;
     if (!unsent && policy.anyMethod !== true && !idempotent.has(method)) return false;
@@ -138,7 +110,12 @@ export function waitBefore({ wait, growth, jitter }: RetryPolicy, attempt: numbe
   return Math.round(base * (1 + jitter * (2 * random - 1)));
 }
 
-/** No codes = all from 500. */
+/** The caller must have had the body buffered (`ctx.keepBody`). */
+export function canResend(body: Body | RepeatableBody | null): boolean {
+  return body === null || ('copy' in body && body.repeatable);
+}
+
+/** Without `codes`, 500 and above are failures. */
 export function isFailure(codes: readonly number[], status: number): boolean {
   return codes.length === 0 ? status >= 500 : codes.includes(status);
 }

@@ -161,7 +161,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   private policiesOf(content: UpstreamContent): Policies | null {
     const { retry, breaker, timeLimit } = content;
-    if (retry === undefined && breaker === undefined && timeLimit === undefined) return null;
+    if (retry === undefined && breaker === undefined && timeLimit === undefined && !content.redirects) return null;
     const { kit } = this;
     const limits = timeLimit === undefined ? null : headQueue(this.queues, timeLimit, kit);
     const own: SharedCounters = { now: () => kit.now(), counters: (_, slots) => new Int32Array(slots) };

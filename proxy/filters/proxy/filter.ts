@@ -8,8 +8,10 @@ import {
   type HandleResult,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
+import { Compression } from '../compression.ts';
 import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '../pool-call.ts';
 import { compileRequestMatcher } from '../request-matcher.ts';
+import { createMirror, type Mirror } from './mirror.ts';
 import { proxySchema } from './schema.ts';
 
 export const proxy = defineFilter({
@@ -20,12 +22,18 @@ export const proxy = defineFilter({
       takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
       failureCodes: failuresOf(failureCodes),
     }));
-    return new ProxyFilter(new Pools(pools), scope);
+    const forward = new ProxyFilter(new Pools(pools), scope);
+    const compression = spec.compression && new Compression(spec.compression, scope);
+    const mirror = spec.mirrorPool && createMirror(spec.mirrorPool, scope);
+    forward.extras = compression || mirror ? { compression, mirror } : null;
+    return forward;
   },
 });
 
 /** A class, because there are as many as routes: a closure for each would be several times as large. */
 class ProxyFilter implements FilterInstance {
+  /** Null for most filters. */
+  extras: { readonly compression: Compression | undefined; readonly mirror: Mirror | undefined } | null = null;
   private readonly pools: Pools<CompiledPool>;
   private readonly scope: FilterScope;
 
@@ -40,6 +48,8 @@ class ProxyFilter implements FilterInstance {
     // There may be a forward proxy in the same pipeline.
     if (request.method === 'CONNECT')
       return failCall(ctx, new ProxyError('MethodNotImplemented', 'a Proxy has no tunnels'));
+    this.extras?.compression?.enable(ctx);
+    this.extras?.mirror?.copy(request, ctx);
     return new PoolCall(ctx, this.pools.choose(request, ctx), this.scope).begin(request);
   }
 }

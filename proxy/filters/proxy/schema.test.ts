@@ -47,7 +47,8 @@ describe('the fields of Proxy', () => {
   });
 
   it('name every field whose machinery is not built, and none of them protects', () => {
-    expect(proxySchema.inactive.map((field) => field.path)).toEqual([
+    // The mirror pool has the same fields as other pools.
+    expect([...new Set(proxySchema.inactive.map(({ path }) => path.replace('mirrorPool', 'pools[]')))]).toEqual([
       'pools[].serviceRegistry',
       'pools[].serviceName',
       'pools[].serverTags',
@@ -55,9 +56,6 @@ describe('the fields of Proxy', () => {
       'pools[].memoryCache',
       'pools[].healthCheck',
       'pools[].spanName',
-      'mirrorPool',
-      'compression',
-      'maxRedirection',
     ]);
     expect(proxySchema.inactive.filter((field) => field.protects)).toEqual([]);
   });

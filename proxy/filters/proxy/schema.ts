@@ -5,6 +5,7 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import { integer, list } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
+import { compressionEvents, compressionSchema } from '../compression-schema.ts';
 import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { checkMainPool, checkPool } from '../pool-rules.ts';
 import { poolSchema } from '../pool-schema.ts';
@@ -18,19 +19,17 @@ const spec = z.strictObject({
   mirrorPool: poolSchema
     .meta({
       description: 'Receives a copy of the requests that match its `filter`. Its responses are discarded.',
-      inactive: true,
     })
     .optional(),
-  compression: z
-    .strictObject({ minLength: integer('Minimum size in bytes of a response to compress.', 0, bytes).default(0) })
-    .meta({ description: 'Compresses responses with gzip.', inactive: true })
-    .optional(),
+  compression: compressionSchema({ encodings: '`zstd`, `br`, `gzip`', contentTypes: 'text formats' }).optional(),
   mtls: mtlsSchema.optional(),
   maxIdleConns: integer('Maximum idle connections in total.', 0, 1_000_000).default(10_240),
   maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, 1_000_000).default(1024),
-  maxRedirection: integer('Maximum number of redirects to follow. 0 returns redirects to the client.', 0, 100)
-    .meta({ inactive: true })
-    .default(0),
+  maxRedirection: integer(
+    'Maximum number of redirects to follow within the pool. 0 returns redirects to the client.',
+    0,
+    100,
+  ).default(0),
   serverMaxBodySize: integer(
     'Maximum response body size in bytes. 0 or a negative value disables the limit.',
     -1 * bytes,
@@ -43,6 +42,15 @@ const spec = z.strictObject({
   ).optional(),
 });
 
+const compressionDiffers: [string, string] = [
+  'compression',
+  'only text formats are compressed, and only for clients that send Accept-Encoding; list other formats in `contentTypes`',
+];
+const redirectsDiffer: [string, string] = [
+  'maxRedirection',
+  'redirects that leave the pool or set a cookie go to the client, and Easegress follows them; let clients follow these',
+];
+
 export const proxySchema = defineFilterSchema({
   kind: 'Proxy',
   description: 'Sends the request to a server of a pool and returns its response.',
@@ -52,13 +60,20 @@ export const proxySchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: inactiveFields(spec),
+  events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped'],
+  counts: (filter) => filter['compression'] !== undefined || filter['mirrorPool'] !== undefined,
   pools: (filter) => {
     let candidates = 0;
-    return filter.pools.map((pool, index): PoolUse => ({
+    const uses = filter.pools.map((pool, index): PoolUse => ({
       path: `pools[${index}]`,
       role: pool.filter === undefined ? 'main' : `candidate#${candidates++}`,
       pool,
+      redirects: filter.maxRedirection,
     }));
+    if (filter.mirrorPool === undefined) return uses;
+    // As in Easegress, a copy is sent once, without policies.
+    const pool = { ...filter.mirrorPool, retryPolicy: '', circuitBreakerPolicy: '', timeLimiterPolicy: '' };
+    return [...uses, { path: 'mirrorPool', role: 'mirror', pool }];
   },
   check: (filter) => {
     const found: [string, string, 'InvalidPool'?][] = [
@@ -80,8 +95,10 @@ export const proxySchema = defineFilterSchema({
     }
     return [...found, ...checkMtls(filter.mtls)];
   },
-  unlikeEasegress: ({ pools }) =>
-    pools.flatMap(({ timeout, filter, retryPolicy = '' }, index) => {
+  unlikeEasegress: ({ pools, compression, maxRedirection }) => [
+    ...(compression === undefined ? [] : [compressionDiffers]),
+    ...(maxRedirection > 0 ? [redirectsDiffer] : []),
+    ...pools.flatMap(({ timeout, filter, retryPolicy = '' }, index) => {
       const found: [string, string][] = [];
       if (timeout !== undefined && durationMs(timeout) > 0) {
         const message = 'a server that takes longer gives 504, and in Easegress 408; adapt what looks for that status';
@@ -101,4 +118,5 @@ export const proxySchema = defineFilterSchema({
       }
       return found;
     }),
+  ],
 });

@@ -5,7 +5,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
-import { compressResponse } from '../gzip.ts';
+import { Compression } from '../compression.ts';
 import { failCall, failuresOf, PoolCall } from '../pool-call.ts';
 import { compileAllowed, serverOf } from '../allowed-servers.ts';
 import { simpleHttpProxySchema } from './schema.ts';
@@ -13,7 +13,7 @@ import { simpleHttpProxySchema } from './schema.ts';
 export const simpleHttpProxy = defineFilter({
   schema: simpleHttpProxySchema,
   create(spec, scope) {
-    const { allow, compression, timeout, serverMaxBodySize, maxIdleConns, maxIdleConnsPerHost } = spec;
+    const { allow, timeout, serverMaxBodySize, maxIdleConns, maxIdleConnsPerHost } = spec;
     if (allow.length === 0 && scope.isShared) {
       throw new Error(
         '`allow` is empty, so everyone could reach every server from inside the cluster; list the servers in it',
@@ -28,6 +28,10 @@ export const simpleHttpProxy = defineFilter({
       maxIdleConnsPerHost,
     });
     const pool = { upstream, takes: null, failureCodes: failuresOf([]) };
+    // The defaults are those of Easegress: gzip for everything, also without Accept-Encoding.
+    const compression =
+      spec.compression &&
+      new Compression({ encodings: ['gzip'], contentTypes: ['*/*'], ...spec.compression }, scope, 'gzip');
     return {
       connects: true,
       handle(ctx) {
@@ -40,12 +44,7 @@ export const simpleHttpProxy = defineFilter({
           return 'clientError';
         }
         for (const name of ownFields) request.headers.delete(name);
-        if (compression !== undefined && request.method !== 'CONNECT') {
-          ctx.onResponse((response) => {
-            const length = response.body?.length ?? 0;
-            if (length < 0 || length >= compression.minLength) compressResponse(response, request);
-          });
-        }
+        if (request.method !== 'CONNECT') compression?.enable(ctx);
         return new PoolCall(ctx, pool, scope).begin(request);
       },
       dispose: () => upstream.dispose(),

@@ -6,6 +6,7 @@ import { durationField } from '#proxy/primitives/duration.ts';
 import { integer, list, requiredText, text } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { compileAllowed } from '../allowed-servers.ts';
+import { compressionEvents, compressionSchema } from '../compression-schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
@@ -20,10 +21,7 @@ const spec = z.strictObject({
   )
     .meta({ protects: true })
     .default([]),
-  compression: z
-    .strictObject({ minLength: integer('Minimum size in bytes of a response to compress.', 0, bytes).default(0) })
-    .meta({ description: 'Compresses responses with gzip.' })
-    .optional(),
+  compression: compressionSchema({ encodings: '`gzip`', contentTypes: 'all' }).optional(),
   maxIdleConns: integer('Maximum idle connections per server.', 0, 1_000_000).default(10_240),
   maxIdleConnsPerHost: integer('Maximum idle connections per address of a server.', 0, 1_000_000).default(1024),
   serverMaxBodySize: integer(
@@ -44,5 +42,5 @@ export const simpleHttpProxySchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: inactiveFields(spec),
-  events: ['refused'],
+  events: ['refused', ...compressionEvents],
 });

@@ -17,5 +17,6 @@ rule/HTTPServer/default/web/0:
 upstream/default/api/proxy/pools[0]:
   from: Pipeline/default/api
   title: proxy#main
+  redirects: 3
   servers:
     - {scheme: http, host: a.test, port: 80}

@@ -1,0 +1,88 @@
+// Applies the field `compression` of a filter: decides whether and how a response is compressed, and corrects its header
+// fields. This happens when the flow has ended, so later filters and the cache see the body as the server sent it.
+
+import { CompressedBody, hasEncoderFor } from '#proxy/compression/compressed-body.ts';
+import { compressibleTypes, matchContentTypes } from '#proxy/compression/content-types.ts';
+import { type Coding, negotiate } from '#proxy/compression/negotiate.ts';
+import { isEventStream } from '#proxy/exchange/event-stream.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { adjustValidators } from '#proxy/pipeline/content-fields.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
+import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import { wrapResponseBody } from '#proxy/pipeline/transform.ts';
+import type { CompressionSpec } from './compression-schema.ts';
+import { mayCompress } from './gzip.ts';
+import { addVary } from './vary.ts';
+
+const allCodings: readonly Coding[] = ['zstd', 'br', 'gzip'];
+/** Brotli's own default, 11, takes a hundred times as long. */
+const defaultLevels = { zstd: 3, br: 4, gzip: 4 } as const;
+const isCompressible = matchContentTypes(compressibleTypes);
+
+export class Compression {
+  private readonly spec: CompressionSpec;
+  private readonly scope: FilterScope;
+  private readonly includes: (contentType: string) => boolean;
+  private readonly excludes: ((contentType: string) => boolean) | null;
+  private readonly assumed: string;
+
+  /** `assumed`: what clients without Accept-Encoding accept. Tools that send none rarely decompress. */
+  constructor(spec: CompressionSpec, scope: FilterScope, assumed = '') {
+    const { contentTypes, excludedContentTypes } = spec;
+    this.spec = spec;
+    this.scope = scope;
+    this.includes = contentTypes === undefined ? isCompressible : matchContentTypes(contentTypes);
+    this.excludes = excludedContentTypes === undefined ? null : matchContentTypes(excludedContentTypes);
+    this.assumed = assumed;
+  }
+
+  /** Compresses the response that the client gets, whichever namespace the filter runs in. */
+  enable(ctx: RequestContext): void {
+    const request = ctx.namespace === defaultNamespace ? ctx.request : ctx.requests.get(defaultNamespace);
+    if (request) ctx.onResponse((response) => this.apply(response, request.headers));
+  }
+
+  private apply(response: PipelineResponse, requestHeaders: HeaderList): void {
+    const { status, headers, body } = response;
+    if (status === 304) return adjustNotModified(headers, requestHeaders);
+    if (!this.isEligible(response)) return;
+    addVary(headers, 'Accept-Encoding');
+    if (body === null || status === 206) return;
+    const coding = this.choose(headers, requestHeaders);
+    if (coding === undefined) return;
+    const level = this.spec.levels?.[coding] ?? defaultLevels[coding];
+    wrapResponseBody(response, (source) => new CompressedBody(source, coding, level));
+    headers.set('Content-Encoding', coding);
+    this.scope.count(coding);
+  }
+
+  private isEligible({ status, headers, body }: PipelineResponse): boolean {
+    if (status < 200 || status === 204 || status === 205) return false;
+    const length = body?.length ?? Number(headers.get('content-length') ?? -1);
+    if (length === 0 || (length > 0 && length < this.spec.minLength)) return false;
+    const type = headers.get('content-type') ?? '';
+    return this.includes(type) && this.excludes?.(type) !== true && mayCompress(headers);
+  }
+
+  private choose(headers: HeaderList, requestHeaders: HeaderList): Coding | undefined {
+    const stated = requestHeaders.getAll('accept-encoding');
+    const accepted = negotiate(
+      stated.length === 0 ? this.assumed : stated.join(','),
+      this.spec.encodings ?? allCodings,
+    );
+    // An event stream stays open for hours, and only gzip holds no encoder between events.
+    if (isEventStream(headers)) return accepted.includes('gzip') ? 'gzip' : undefined;
+    const coding = accepted.find(hasEncoderFor);
+    if (coding !== accepted[0]) this.scope.count('encoders_exhausted');
+    return coding;
+  }
+}
+
+/** A 304 updates the fields of the response that the client has stored, so it must agree with them (RFC 9110 15.4.5). */
+function adjustNotModified(headers: HeaderList, requestHeaders: HeaderList): void {
+  const etag = headers.get('etag');
+  const stored = requestHeaders.getAll('if-none-match').join(',');
+  const compressed = etag !== undefined && stored.includes(`W/${etag}`);
+  if (compressed) adjustValidators(headers, 'weaken');
+  if (compressed || headers.has('vary')) addVary(headers, 'Accept-Encoding');
+}

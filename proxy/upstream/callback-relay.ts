@@ -1,0 +1,44 @@
+// The base of policies that stand between a caller and its call. It forwards everything that they do not decide.
+
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import type { ClientLink, FailedAttempt, RelayedClient, UpstreamCall, UpstreamCallbacks } from './upstream.ts';
+
+export abstract class CallbackRelay implements UpstreamCallbacks {
+  protected readonly callbacks: UpstreamCallbacks;
+  /** The current inner call. */
+  protected call: UpstreamCall | null = null;
+
+  constructor(callbacks: UpstreamCallbacks) {
+    this.callbacks = callbacks;
+  }
+
+  abstract head(head: ResponseHead, body: Body | null): void;
+  abstract error(cause: ProxyError): void;
+
+  get endpoint(): string {
+    return this.call?.endpoint ?? '';
+  }
+
+  get link(): ClientLink | null {
+    return this.callbacks.link ?? null;
+  }
+
+  get client(): RelayedClient | undefined {
+    return this.callbacks.client;
+  }
+
+  get account(): BodyAccount | null {
+    return this.callbacks.account ?? null;
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    this.callbacks.inform(status, headers);
+  }
+
+  repeated(attempt: FailedAttempt): void {
+    this.callbacks.repeated?.(attempt);
+  }
+}
