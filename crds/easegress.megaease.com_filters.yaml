@@ -274,7 +274,7 @@ spec:
                               x-kubernetes-list-type: atomic
                             weight:
                               type: integer
-                              description: Relative weight for `weightedRandom`. Set it for all servers of a pool or for none.
+                              description: Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.
                               format: int32
                             keepHost:
                               type: boolean
@@ -327,6 +327,27 @@ spec:
                             type: string
                             maxLength: 1024
                             description: Depends on the filter kind.
+                          hashKey:
+                            maxItems: 16
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                source:
+                                  type: string
+                                  description: Part of the request. `uri` is the path with the query.
+                                  maxLength: 1024
+                                name:
+                                  type: string
+                                  maxLength: 256
+                                  description: Name of the header, cookie or query parameter.
+                              x-kubernetes-preserve-unknown-fields: true
+                            description: 'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.'
+                            x-kubernetes-list-type: atomic
+                          slowStart:
+                            type: string
+                            maxLength: 64
+                            description: Time in which a new or recovered server grows from 10% to its full share.
                           forwardKey:
                             type: string
                             maxLength: 1024
@@ -345,7 +366,7 @@ spec:
                             properties:
                               mode:
                                 type: string
-                                description: How clients are assigned to a server.
+                                description: '`DurationBased` sets a cookie for every client, `ApplicationBased` only once the server sets `appCookieName`. `CookieConsistentHash` sets none and hashes `appCookieName`.'
                                 maxLength: 1024
                               appCookieName:
                                 type: string
@@ -358,8 +379,60 @@ spec:
                               lbCookieExpire:
                                 type: string
                                 maxLength: 64
-                                description: Lifetime of the cookie that the gateway sets.
+                                description: Lifetime of that cookie. `0s` means until the browser closes.
+                              lbCookiePath:
+                                type: string
+                                maxLength: 1024
+                                description: '`Path` of that cookie. Default: `/`.'
+                              lbCookieDomain:
+                                type: string
+                                maxLength: 253
+                                description: '`Domain` of that cookie. Default: only the requested host.'
+                              lbCookieSameSite:
+                                type: string
+                                description: '`SameSite` of that cookie.'
+                                maxLength: 1024
+                              lbCookieSecure:
+                                type: boolean
+                                description: 'Marks that cookie `Secure`. Default: over HTTPS, and where browsers require it.'
+                              lbCookieHttpOnly:
+                                type: boolean
+                                description: 'Hides that cookie from scripts. Default: true.'
+                              lbCookieRefresh:
+                                type: boolean
+                                description: 'Renews that cookie with every response in `DurationBased` mode. Default: true.'
+                              changeOnFailure:
+                                type: boolean
+                                description: 'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.'
+                              rebalance:
+                                type: boolean
+                                description: 'Moves a fair share of the existing sessions to servers that join. Default: false.'
                             description: Keeps each client on the same server.
+                            x-kubernetes-preserve-unknown-fields: true
+                          healthCheck:
+                            type: object
+                            properties:
+                              interval:
+                                type: string
+                                maxLength: 64
+                                description: Interval between checks.
+                              timeout:
+                                type: string
+                                maxLength: 64
+                                description: Timeout of a check.
+                              fails:
+                                type: integer
+                                description: Consecutive failures after which a server is unhealthy.
+                                format: int32
+                              passes:
+                                type: integer
+                                description: Consecutive successes after which it is healthy again.
+                                format: int32
+                              path:
+                                type: string
+                                maxLength: 2048
+                                description: Older name of `uri`.
+                            description: Older place of the `healthCheck` of the pool, which takes precedence.
                             x-kubernetes-preserve-unknown-fields: true
                         description: Load balancing between the servers.
                         x-kubernetes-preserve-unknown-fields: true
@@ -473,6 +546,353 @@ spec:
                         type: string
                         maxLength: 1024
                         description: Name of a `CircuitBreaker` policy of the pipeline.
+                      healthCheck:
+                        type: object
+                        properties:
+                          interval:
+                            type: string
+                            maxLength: 64
+                            description: Interval between checks.
+                          timeout:
+                            type: string
+                            maxLength: 64
+                            description: Timeout of a check.
+                          fails:
+                            type: integer
+                            description: Consecutive failures after which a server is unhealthy.
+                            format: int32
+                          passes:
+                            type: integer
+                            description: Consecutive successes after which it is healthy again.
+                            format: int32
+                          port:
+                            type: integer
+                            description: 'Port to check. Default: the port of the server.'
+                            format: int32
+                          headers:
+                            type: object
+                            description: Request headers; `Host` overrides the host.
+                            maxProperties: 64
+                            additionalProperties:
+                              type: string
+                              maxLength: 8192
+                              description: Value.
+                          grpc:
+                            type: object
+                            properties:
+                              service:
+                                type: string
+                                maxLength: 1024
+                                description: 'Service to ask about. Default: the whole server.'
+                            description: Checks with the gRPC health protocol (`grpc.health.v1`).
+                            x-kubernetes-preserve-unknown-fields: true
+                          uri:
+                            type: string
+                            maxLength: 2048
+                            description: 'Path and query to request. Default: the path of the server URL.'
+                          path:
+                            type: string
+                            maxLength: 2048
+                            description: Older name of `uri`.
+                          method:
+                            type: string
+                            maxLength: 32
+                            description: Request method.
+                          body:
+                            type: string
+                            maxLength: 65536
+                            description: Request body.
+                          username:
+                            type: string
+                            maxLength: 1024
+                            description: User for basic authentication.
+                          password:
+                            type: string
+                            maxLength: 1024
+                            description: Password for basic authentication.
+                          match:
+                            type: object
+                            properties:
+                              statusCodes:
+                                maxItems: 64
+                                type: array
+                                items:
+                                  maxItems: 2
+                                  type: array
+                                  items:
+                                    type: integer
+                                    description: A status code.
+                                    format: int32
+                                  description: First and last code of a range.
+                                  x-kubernetes-list-type: atomic
+                                description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
+                                x-kubernetes-list-type: atomic
+                              headers:
+                                maxItems: 64
+                                type: array
+                                items:
+                                  type: object
+                                  properties:
+                                    name:
+                                      type: string
+                                      maxLength: 1024
+                                      description: Name of the header.
+                                    value:
+                                      type: string
+                                      maxLength: 1024
+                                      description: Text or regular expression.
+                                    type:
+                                      type: string
+                                      description: How to compare `value`.
+                                      maxLength: 1024
+                                  x-kubernetes-preserve-unknown-fields: true
+                                description: Headers that must all match.
+                                x-kubernetes-list-type: atomic
+                              body:
+                                type: object
+                                properties:
+                                  value:
+                                    type: string
+                                    maxLength: 4096
+                                    description: Text or regular expression.
+                                  type:
+                                    type: string
+                                    description: How to compare `value`.
+                                    maxLength: 1024
+                                description: Text that the body must contain.
+                                x-kubernetes-preserve-unknown-fields: true
+                            description: Conditions that a healthy response meets.
+                            x-kubernetes-preserve-unknown-fields: true
+                          http:
+                            type: object
+                            properties:
+                              port:
+                                type: integer
+                                description: 'Port to check. Default: the port of the server.'
+                                format: int32
+                              uri:
+                                type: string
+                                maxLength: 2048
+                                description: 'Path and query to request. Default: the path of the server URL.'
+                              path:
+                                type: string
+                                maxLength: 2048
+                                description: Older name of `uri`.
+                              method:
+                                type: string
+                                maxLength: 32
+                                description: Request method.
+                              headers:
+                                type: object
+                                description: Request headers; `Host` overrides the host.
+                                maxProperties: 64
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 8192
+                                  description: Value.
+                              body:
+                                type: string
+                                maxLength: 65536
+                                description: Request body.
+                              username:
+                                type: string
+                                maxLength: 1024
+                                description: User for basic authentication.
+                              password:
+                                type: string
+                                maxLength: 1024
+                                description: Password for basic authentication.
+                              match:
+                                type: object
+                                properties:
+                                  statusCodes:
+                                    maxItems: 64
+                                    type: array
+                                    items:
+                                      maxItems: 2
+                                      type: array
+                                      items:
+                                        type: integer
+                                        description: A status code.
+                                        format: int32
+                                      description: First and last code of a range.
+                                      x-kubernetes-list-type: atomic
+                                    description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
+                                    x-kubernetes-list-type: atomic
+                                  headers:
+                                    maxItems: 64
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        name:
+                                          type: string
+                                          maxLength: 1024
+                                          description: Name of the header.
+                                        value:
+                                          type: string
+                                          maxLength: 1024
+                                          description: Text or regular expression.
+                                        type:
+                                          type: string
+                                          description: How to compare `value`.
+                                          maxLength: 1024
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    description: Headers that must all match.
+                                    x-kubernetes-list-type: atomic
+                                  body:
+                                    type: object
+                                    properties:
+                                      value:
+                                        type: string
+                                        maxLength: 4096
+                                        description: Text or regular expression.
+                                      type:
+                                        type: string
+                                        description: How to compare `value`.
+                                        maxLength: 1024
+                                    description: Text that the body must contain.
+                                    x-kubernetes-preserve-unknown-fields: true
+                                description: Conditions that a healthy response meets.
+                                x-kubernetes-preserve-unknown-fields: true
+                            description: Checks with a plain request. With `ws`, both must pass.
+                            x-kubernetes-preserve-unknown-fields: true
+                          ws:
+                            type: object
+                            properties:
+                              port:
+                                type: integer
+                                description: 'Port to check. Default: the port of the server.'
+                                format: int32
+                              uri:
+                                type: string
+                                maxLength: 2048
+                                description: 'Path and query to request. Default: the path of the server URL.'
+                              path:
+                                type: string
+                                maxLength: 2048
+                                description: Older name of `uri`.
+                              method:
+                                type: string
+                                maxLength: 32
+                                description: Request method.
+                              headers:
+                                type: object
+                                description: Request headers; `Host` overrides the host.
+                                maxProperties: 64
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 8192
+                                  description: Value.
+                              body:
+                                type: string
+                                maxLength: 65536
+                                description: Request body.
+                              username:
+                                type: string
+                                maxLength: 1024
+                                description: User for basic authentication.
+                              password:
+                                type: string
+                                maxLength: 1024
+                                description: Password for basic authentication.
+                              match:
+                                type: object
+                                properties:
+                                  statusCodes:
+                                    maxItems: 64
+                                    type: array
+                                    items:
+                                      maxItems: 2
+                                      type: array
+                                      items:
+                                        type: integer
+                                        description: A status code.
+                                        format: int32
+                                      description: First and last code of a range.
+                                      x-kubernetes-list-type: atomic
+                                    description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
+                                    x-kubernetes-list-type: atomic
+                                  headers:
+                                    maxItems: 64
+                                    type: array
+                                    items:
+                                      type: object
+                                      properties:
+                                        name:
+                                          type: string
+                                          maxLength: 1024
+                                          description: Name of the header.
+                                        value:
+                                          type: string
+                                          maxLength: 1024
+                                          description: Text or regular expression.
+                                        type:
+                                          type: string
+                                          description: How to compare `value`.
+                                          maxLength: 1024
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    description: Headers that must all match.
+                                    x-kubernetes-list-type: atomic
+                                  body:
+                                    type: object
+                                    properties:
+                                      value:
+                                        type: string
+                                        maxLength: 4096
+                                        description: Text or regular expression.
+                                      type:
+                                        type: string
+                                        description: How to compare `value`.
+                                        maxLength: 1024
+                                    description: Text that the body must contain.
+                                    x-kubernetes-preserve-unknown-fields: true
+                                description: Conditions that a healthy response meets.
+                                x-kubernetes-preserve-unknown-fields: true
+                            description: Checks with a WebSocket handshake.
+                            x-kubernetes-preserve-unknown-fields: true
+                        description: Active health checks.
+                        x-kubernetes-preserve-unknown-fields: true
+                      outlierDetection:
+                        type: object
+                        properties:
+                          consecutiveFailures:
+                            type: integer
+                            description: Failed requests in a row after which a server is ejected.
+                            format: int32
+                          ejectionTime:
+                            type: string
+                            maxLength: 64
+                            description: Length of the first ejection; each further one lasts this much longer.
+                          maxEjectionTime:
+                            type: string
+                            maxLength: 64
+                            description: Length at which ejections stop growing.
+                          maxEjectionPercent:
+                            type: integer
+                            description: Share of the servers that may be ejected at once. One always may, but never the last one.
+                            format: int32
+                        description: Takes servers out of the pool for a while when their requests fail.
+                        x-kubernetes-preserve-unknown-fields: true
+                      maxConcurrentRequests:
+                        type: integer
+                        description: Maximum requests in progress at this pool, per proxy. Further ones get 503.
+                        format: int32
+                      connectTimeout:
+                        type: string
+                        maxLength: 64
+                        description: Timeout for connecting to a server, including TLS. 0 or absent means 10s.
+                      idleTimeout:
+                        type: string
+                        maxLength: 64
+                        description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.'
+                      serviceScheme:
+                        type: string
+                        description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
+                        maxLength: 1024
+                      tlsVerify:
+                        type: boolean
+                        description: 'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.'
                       spanName:
                         type: string
                         maxLength: 1024
@@ -536,204 +956,6 @@ spec:
                         type: integer
                         description: Maximum response body size in bytes. 0 or absent uses the limit of the filter; a negative value disables the limit.
                         format: int64
-                      healthCheck:
-                        type: object
-                        properties:
-                          interval:
-                            type: string
-                            maxLength: 64
-                            description: Interval between checks.
-                          timeout:
-                            type: string
-                            maxLength: 64
-                            description: Timeout of a check.
-                          fails:
-                            type: integer
-                            description: Consecutive failures after which a server is unhealthy.
-                            format: int32
-                          passes:
-                            type: integer
-                            description: Consecutive successes after which it is healthy again.
-                            format: int32
-                          port:
-                            type: integer
-                            description: 'Port to check. Default: the port of the server.'
-                            format: int32
-                          uri:
-                            type: string
-                            maxLength: 2048
-                            description: Path and query to request.
-                          path:
-                            type: string
-                            maxLength: 2048
-                            description: Older name of `uri`.
-                          method:
-                            type: string
-                            maxLength: 32
-                            description: Request method.
-                          headers:
-                            type: object
-                            description: Request headers; `Host` overrides the host.
-                            maxProperties: 64
-                            additionalProperties:
-                              type: string
-                              maxLength: 4096
-                              description: Value.
-                          body:
-                            type: string
-                            maxLength: 65536
-                            description: Request body.
-                          username:
-                            type: string
-                            maxLength: 1024
-                            description: User for basic authentication.
-                          password:
-                            type: string
-                            maxLength: 1024
-                            description: Password for basic authentication.
-                          match:
-                            type: object
-                            properties:
-                              statusCodes:
-                                maxItems: 64
-                                type: array
-                                items:
-                                  maxItems: 2
-                                  type: array
-                                  items:
-                                    type: integer
-                                    description: A status code.
-                                    format: int32
-                                  description: First and last code of a range.
-                                  x-kubernetes-list-type: atomic
-                                description: Ranges of status codes that count as healthy.
-                                x-kubernetes-list-type: atomic
-                              headers:
-                                maxItems: 64
-                                type: array
-                                items:
-                                  type: object
-                                  properties:
-                                    name:
-                                      type: string
-                                      maxLength: 1024
-                                      description: Name of the header.
-                                    value:
-                                      type: string
-                                      maxLength: 1024
-                                      description: Text or regular expression.
-                                    type:
-                                      type: string
-                                      description: How to compare `value`.
-                                      maxLength: 1024
-                                  x-kubernetes-preserve-unknown-fields: true
-                                description: Headers that must all match.
-                                x-kubernetes-list-type: atomic
-                              body:
-                                type: object
-                                properties:
-                                  value:
-                                    type: string
-                                    maxLength: 4096
-                                    description: Text or regular expression.
-                                  type:
-                                    type: string
-                                    description: How to compare `value`.
-                                    maxLength: 1024
-                                description: Text that the body must contain.
-                                x-kubernetes-preserve-unknown-fields: true
-                            description: Conditions that a healthy response meets.
-                            x-kubernetes-preserve-unknown-fields: true
-                          http:
-                            type: object
-                            properties:
-                              port:
-                                type: integer
-                                description: 'Port to check. Default: the port of the server.'
-                                format: int32
-                              uri:
-                                type: string
-                                maxLength: 2048
-                                description: Path and query to request.
-                              method:
-                                type: string
-                                maxLength: 32
-                                description: Request method.
-                              headers:
-                                type: object
-                                description: Request headers.
-                                maxProperties: 64
-                                additionalProperties:
-                                  type: string
-                                  maxLength: 8192
-                                  description: Value.
-                              match:
-                                type: object
-                                properties:
-                                  statusCodes:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      maxItems: 2
-                                      type: array
-                                      items:
-                                        type: integer
-                                        description: A status code.
-                                        format: int32
-                                      description: First and last code of a range.
-                                      x-kubernetes-list-type: atomic
-                                    description: Ranges of status codes that count as healthy.
-                                    x-kubernetes-list-type: atomic
-                                description: Conditions that a healthy response meets.
-                                x-kubernetes-preserve-unknown-fields: true
-                            description: Checks with a plain request.
-                            x-kubernetes-preserve-unknown-fields: true
-                          ws:
-                            type: object
-                            properties:
-                              port:
-                                type: integer
-                                description: 'Port to check. Default: the port of the server.'
-                                format: int32
-                              uri:
-                                type: string
-                                maxLength: 2048
-                                description: Path and query to request.
-                              method:
-                                type: string
-                                maxLength: 32
-                                description: Request method.
-                              headers:
-                                type: object
-                                description: Request headers.
-                                maxProperties: 64
-                                additionalProperties:
-                                  type: string
-                                  maxLength: 8192
-                                  description: Value.
-                              match:
-                                type: object
-                                properties:
-                                  statusCodes:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      maxItems: 2
-                                      type: array
-                                      items:
-                                        type: integer
-                                        description: A status code.
-                                        format: int32
-                                      description: First and last code of a range.
-                                      x-kubernetes-list-type: atomic
-                                    description: Ranges of status codes that count as healthy.
-                                    x-kubernetes-list-type: atomic
-                                description: Conditions that a healthy response meets.
-                                x-kubernetes-preserve-unknown-fields: true
-                            description: Checks with a WebSocket handshake.
-                            x-kubernetes-preserve-unknown-fields: true
-                        description: Active health checks.
-                        x-kubernetes-preserve-unknown-fields: true
                       proxyProtocol:
                         type: string
                         description: Starts every connection with a PROXY protocol header of this version, which carries the client address. Clients then do not share connections.
@@ -772,7 +994,7 @@ spec:
                 connectTimeout:
                   type: string
                   maxLength: 64
-                  description: 'Has no effect: after 10 s the call goes to another server.'
+                  description: 'Has no effect: use `connectTimeout` of a pool.'
                 initConnsPerHost:
                   type: integer
                   description: 'Has no effect: connections are opened when they are needed.'
@@ -1045,7 +1267,7 @@ spec:
                             x-kubernetes-list-type: atomic
                           weight:
                             type: integer
-                            description: Relative weight for `weightedRandom`. Set it for all servers of a pool or for none.
+                            description: Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.
                             format: int32
                           keepHost:
                             type: boolean
@@ -1102,12 +1324,33 @@ spec:
                           type: string
                           maxLength: 1024
                           description: Header to hash for `headerHash`.
+                        hashKey:
+                          maxItems: 16
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              source:
+                                type: string
+                                description: Part of the request. `uri` is the path with the query.
+                                maxLength: 1024
+                              name:
+                                type: string
+                                maxLength: 256
+                                description: Name of the header, cookie or query parameter.
+                            x-kubernetes-preserve-unknown-fields: true
+                          description: 'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.'
+                          x-kubernetes-list-type: atomic
+                        slowStart:
+                          type: string
+                          maxLength: 64
+                          description: Time in which a new or recovered server grows from 10% to its full share.
                         stickySession:
                           type: object
                           properties:
                             mode:
                               type: string
-                              description: How clients are assigned to a server.
+                              description: '`DurationBased` sets a cookie for every client, `ApplicationBased` only once the server sets `appCookieName`. `CookieConsistentHash` sets none and hashes `appCookieName`.'
                               maxLength: 1024
                             appCookieName:
                               type: string
@@ -1120,8 +1363,60 @@ spec:
                             lbCookieExpire:
                               type: string
                               maxLength: 64
-                              description: Lifetime of the cookie that the gateway sets.
+                              description: Lifetime of that cookie. `0s` means until the browser closes.
+                            lbCookiePath:
+                              type: string
+                              maxLength: 1024
+                              description: '`Path` of that cookie. Default: `/`.'
+                            lbCookieDomain:
+                              type: string
+                              maxLength: 253
+                              description: '`Domain` of that cookie. Default: only the requested host.'
+                            lbCookieSameSite:
+                              type: string
+                              description: '`SameSite` of that cookie.'
+                              maxLength: 1024
+                            lbCookieSecure:
+                              type: boolean
+                              description: 'Marks that cookie `Secure`. Default: over HTTPS, and where browsers require it.'
+                            lbCookieHttpOnly:
+                              type: boolean
+                              description: 'Hides that cookie from scripts. Default: true.'
+                            lbCookieRefresh:
+                              type: boolean
+                              description: 'Renews that cookie with every response in `DurationBased` mode. Default: true.'
+                            changeOnFailure:
+                              type: boolean
+                              description: 'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.'
+                            rebalance:
+                              type: boolean
+                              description: 'Moves a fair share of the existing sessions to servers that join. Default: false.'
                           description: Keeps each client on the same server.
+                          x-kubernetes-preserve-unknown-fields: true
+                        healthCheck:
+                          type: object
+                          properties:
+                            interval:
+                              type: string
+                              maxLength: 64
+                              description: Interval between checks.
+                            timeout:
+                              type: string
+                              maxLength: 64
+                              description: Timeout of a check.
+                            fails:
+                              type: integer
+                              description: Consecutive failures after which a server is unhealthy.
+                              format: int32
+                            passes:
+                              type: integer
+                              description: Consecutive successes after which it is healthy again.
+                              format: int32
+                            path:
+                              type: string
+                              maxLength: 2048
+                              description: Older name of `uri`.
+                          description: Older place of the `healthCheck` of the pool, which takes precedence.
                           x-kubernetes-preserve-unknown-fields: true
                       description: Load balancing between the servers.
                       x-kubernetes-preserve-unknown-fields: true
@@ -1291,7 +1586,7 @@ spec:
                         uri:
                           type: string
                           maxLength: 2048
-                          description: Path and query to request.
+                          description: 'Path and query to request. Default: the path of the server URL.'
                         path:
                           type: string
                           maxLength: 2048
@@ -1306,7 +1601,7 @@ spec:
                           maxProperties: 64
                           additionalProperties:
                             type: string
-                            maxLength: 4096
+                            maxLength: 8192
                             description: Value.
                         body:
                           type: string
@@ -1335,7 +1630,7 @@ spec:
                                   format: int32
                                 description: First and last code of a range.
                                 x-kubernetes-list-type: atomic
-                              description: Ranges of status codes that count as healthy.
+                              description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
                               x-kubernetes-list-type: atomic
                             headers:
                               maxItems: 64
@@ -1373,8 +1668,57 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                           description: Conditions that a healthy response meets.
                           x-kubernetes-preserve-unknown-fields: true
+                        grpc:
+                          type: object
+                          properties:
+                            service:
+                              type: string
+                              maxLength: 1024
+                              description: 'Service to ask about. Default: the whole server.'
+                          description: Checks with the gRPC health protocol (`grpc.health.v1`).
+                          x-kubernetes-preserve-unknown-fields: true
                       description: Active health checks.
                       x-kubernetes-preserve-unknown-fields: true
+                    outlierDetection:
+                      type: object
+                      properties:
+                        consecutiveFailures:
+                          type: integer
+                          description: Failed requests in a row after which a server is ejected.
+                          format: int32
+                        ejectionTime:
+                          type: string
+                          maxLength: 64
+                          description: Length of the first ejection; each further one lasts this much longer.
+                        maxEjectionTime:
+                          type: string
+                          maxLength: 64
+                          description: Length at which ejections stop growing.
+                        maxEjectionPercent:
+                          type: integer
+                          description: Share of the servers that may be ejected at once. One always may, but never the last one.
+                          format: int32
+                      description: Takes servers out of the pool for a while when their requests fail.
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxConcurrentRequests:
+                      type: integer
+                      description: Maximum requests in progress at this pool, per proxy. Further ones get 503.
+                      format: int32
+                    connectTimeout:
+                      type: string
+                      maxLength: 64
+                      description: Timeout for connecting to a server, including TLS. 0 or absent means 10s.
+                    idleTimeout:
+                      type: string
+                      maxLength: 64
+                      description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.'
+                    serviceScheme:
+                      type: string
+                      description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
+                      maxLength: 1024
+                    tlsVerify:
+                      type: boolean
+                      description: 'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.'
                     spanName:
                       type: string
                       maxLength: 1024

@@ -8,9 +8,11 @@ import { asHttp, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
+import { balancingOf, type Warn } from './balancing.ts';
 import { emit, type Source } from './emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from './graph.ts';
+import { healthOf } from './health-checks.ts';
 import { type Place, type ServiceReference, serviceNamed, spokenOf } from './references.ts';
 import type { CompiledUnit } from './result.ts';
 import { serviceFindings } from './service-findings.ts';
@@ -24,6 +26,13 @@ const takenFromPool = [
   'service',
   'protocol',
   'loadBalance',
+  'healthCheck',
+  'outlierDetection',
+  'maxConcurrentRequests',
+  'connectTimeout',
+  'idleTimeout',
+  'serviceScheme',
+  'tlsVerify',
   'timeout',
   'proxyProtocol',
   'setUpstreamHost',
@@ -137,23 +146,35 @@ function upstreamOf(
     else {
       read.hold(endpointsCell, service.found.endpoints);
       endpoints = `endpoints/${service.found.endpoints}`;
-      overTls ||= spokenOf(service.found.port).scheme === 'https';
-      found.push(...serviceFindings(read, service.found, { object: place.object, path: `${place.path}.service` }));
+      overTls ||= (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
+      const findings = serviceFindings(read, service.found, { object: place.object, path: `${place.path}.service` });
+      found.push(
+        ...findings.filter(({ code }) => code !== 'BackendProtocolUnclear' || pool.serviceScheme === undefined),
+      );
     }
   }
   const { verifies = !filter.imported } = use;
-  const verify = around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify;
-  if (overTls && !verify && around.mtls === undefined) {
+  const verify = pool.tlsVerify ?? (around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify);
+  if (overTls && pool.tlsVerify === false) {
+    const message =
+      'certificates of these servers are not verified; set `tlsVerify: true`, and `mtls.rootCertBase64` if you use your own CA';
+    found.push(diagnostic('TlsNotVerified', place.object, `${place.path}.tlsVerify`, message));
+  } else if (overTls && !verify && around.mtls === undefined) {
     const message =
       'certificates of these servers are not verified, as in Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA';
     found.push(diagnostic('TlsNotVerified', place.object, place.path, message));
   }
+  const warn: Warn = (path, message) => {
+    found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, message));
+  };
   const content: UpstreamContent = {
     title: `${filter.name}#${use.role}`,
     servers,
     ...(pool.protocol === undefined ? {} : { protocol: pool.protocol }),
     endpoints,
-    balancer: balancerOf(pool.loadBalance.policy),
+    ...balancingOf(pool, warn),
+    ...healthOf(pool, warn),
+    ...connectionSettings(pool),
     timeout: pool.timeout === undefined ? 0 : durationMs(pool.timeout),
     setUpstreamHost: pool.setUpstreamHost,
     serverMaxBodySize: stated(pool.serverMaxBodySize) ?? around.serverMaxBodySize ?? 0,
@@ -186,9 +207,17 @@ function tlsOf(
   };
 }
 
-/** Parsing reports unsupported policies; pools with one use `roundRobin`. */
-function balancerOf(policy: string): UpstreamContent['balancer'] {
-  return policy === 'random' || policy === 'weightedRandom' ? policy : 'roundRobin';
+function connectionSettings(
+  pool: Pool,
+): Pick<UpstreamContent, 'maxConcurrent' | 'connectTimeout' | 'idleTimeout' | 'endpointScheme'> {
+  const { maxConcurrentRequests: maxConcurrent, idleTimeout, serviceScheme: endpointScheme } = pool;
+  const connectTimeout = pool.connectTimeout === undefined ? 0 : durationMs(pool.connectTimeout);
+  return {
+    ...(maxConcurrent === undefined ? {} : { maxConcurrent }),
+    ...(connectTimeout === 0 ? {} : { connectTimeout }),
+    ...(idleTimeout === undefined ? {} : { idleTimeout: durationMs(idleTimeout) }),
+    ...(endpointScheme === undefined ? {} : { endpointScheme }),
+  };
 }
 
 function insecureFinding({ spec, place }: PooledFilter): Diagnostic[] {

@@ -223,10 +223,10 @@ describe('HTTPServer says what is wrong:', () => {
       `NotYetActive ${here}.backendPool.memoryCache`,
     ],
     [
-      'a balancer',
-      rule({ backend: '', backendPool: { servers: [{ url: 'http://a' }], loadBalance: { policy: 'ipHash' } } }),
-      `NotYetActive ${here}.backendPool.loadBalance.policy`,
-      'ipHash',
+      'a span name',
+      rule({ backend: '', backendPool: { servers: [{ url: 'http://a' }], spanName: 'a' } }),
+      `NotYetActive ${here}.backendPool.spanName`,
+      'spanName',
     ],
   ]);
 

@@ -12,6 +12,8 @@ describe('annotations of ours', () => {
   it.each([
     ['rewrite-target', '/v1', { rewriteTarget: '/v1' }],
     ['proxy-load-balance', 'random', { loadBalance: 'random' }],
+    ['proxy-load-balance', 'ipHash', { loadBalance: 'ipHash' }],
+    ['proxy-header-hash-key', 'X-User', { headerHashKey: 'X-User' }],
     ['proxy-server-max-size', '-1', { serverMaxBodySize: -1 }],
     ['proxy-timeout', '1m30s', { timeout: '1m30s' }],
     ['ssl-redirect', 'false', { sslRedirect: false }],
@@ -38,9 +40,8 @@ describe('annotations of ours', () => {
 
   it.each([
     ['rewrite-target', '/$2', 'LiteralPattern'],
-    ['proxy-load-balance', 'ipHash', 'NotYetActive'],
-    ['proxy-header-hash-key', 'X-Key', 'NotYetActive'],
-    ['proxy-forward-key', 'X-Key', 'NotYetActive'],
+    ['proxy-load-balance', 'headerHash', 'PoolSettingIgnored'],
+    ['proxy-forward-key', 'X-Key', 'PoolSettingIgnored'],
     ['websocket-client-max-msg-size', '1', 'NotYetActive'],
     ['constructor', '1', 'UnknownAnnotation'],
   ])('%s: %s is told and served: %s', (name, value, code) => {

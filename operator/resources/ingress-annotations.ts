@@ -1,6 +1,7 @@
 // Annotations of this controller, with the names that Easegress uses. An invalid value makes the Ingress answer 503, like an
 // invalid field. Unknown names cause a warning.
 
+import { balancingPolicies } from '#proxy/filters/schemas.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { closes, type Finding, isError } from './finding.ts';
@@ -13,7 +14,8 @@ export const legacyClassAnnotation = 'kubernetes.io/ingress.class';
 export interface IngressSettings {
   /** `` means that paths are not changed. */
   readonly rewriteTarget: string;
-  readonly loadBalance: 'roundRobin' | 'random' | 'weightedRandom';
+  readonly loadBalance: (typeof balancingPolicies)[number];
+  readonly headerHashKey?: string;
   /** Maximum response body size in bytes; a negative value disables the limit. */
   readonly serverMaxBodySize: number;
   /** As written in the annotation; `` for the default. */
@@ -84,6 +86,11 @@ export function readIngressAnnotations(annotations: Readonly<Record<string, stri
     closed ||= isError(finding);
     findings.push(finding);
   }
+  if (settings.loadBalance === 'headerHash' && (settings.headerHashKey ?? '') === '') {
+    settings = { ...settings, loadBalance: 'roundRobin' };
+    const message = `is \`headerHash\` without a header, so \`roundRobin\` is used; set \`${ingressPrefix}proxy-header-hash-key\``;
+    findings.push({ code: 'PoolSettingIgnored', path: at(`${ingressPrefix}proxy-load-balance`), message });
+  }
   const canary = canaryAnnotation(annotations);
   // Other annotations of a canary do not matter, because it is not served.
   const foreign = canary === null ? foreignFinding(annotations) : canaryFinding(canary);
@@ -109,15 +116,12 @@ const readers: Readonly<Record<string, (value: string) => Verdict>> = {
   'ssl-redirect': (value) => truth(value, (sslRedirect) => ({ settings: { sslRedirect } })),
   'ignore-foreign': (value) => truth(value, () => inert),
   'proxy-load-balance': (value) => {
-    if (value === 'roundRobin' || value === 'random' || value === 'weightedRandom') {
-      return { settings: { loadBalance: value } };
-    }
-    return laterPolicies.has(value)
-      ? later(`is \`${value}\`, which is not supported yet; \`roundRobin\` is used`)
-      : wrong(value, 'one of `roundRobin`, `random`, `weightedRandom`');
+    const loadBalance = balancingPolicies.find((policy) => policy === value);
+    if (loadBalance !== undefined) return { settings: { loadBalance } };
+    return value === 'forward' ? onlyForGrpc : wrong(value, `one of \`${balancingPolicies.join('`, `')}\``);
   },
-  'proxy-header-hash-key': () => later('is not supported yet; `roundRobin` is used'),
-  'proxy-forward-key': () => later('is not supported yet; `roundRobin` is used'),
+  'proxy-header-hash-key': (value) => ({ settings: { headerHashKey: value.trim().slice(0, 1024) } }),
+  'proxy-forward-key': () => onlyForGrpc,
   'proxy-server-max-size': (value) =>
     /^-?\d{1,15}$/.test(value) ? { settings: { serverMaxBodySize: Number(value) } } : wrong(value, 'a number of bytes'),
   'proxy-timeout': (value) =>
@@ -133,7 +137,10 @@ const readers: Readonly<Record<string, (value: string) => Verdict>> = {
   }),
 };
 
-const laterPolicies: ReadonlySet<string> = new Set(['ipHash', 'headerHash', 'cookieHash', 'forward']);
+const onlyForGrpc: Verdict = {
+  code: 'PoolSettingIgnored',
+  why: 'has no effect, because an Ingress has no policy `forward`; use a Pipeline with a `GRPCProxy`',
+};
 
 function truth(value: string, then: (value: boolean) => Verdict): Verdict {
   return value === 'true' || value === 'false' ? then(value === 'true') : wrong(value, '`"true"` or `"false"`');

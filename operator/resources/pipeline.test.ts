@@ -102,7 +102,7 @@ describe('Pipeline says what is wrong:', () => {
       `NotYetActive ${entry}.pools[0].memoryCache`,
       'no effect',
     ],
-    ['a health check', pool({ healthCheck: { interval: '1s' } }), `NotYetActive ${entry}.pools[0].healthCheck`],
+    ['a span name', pool({ spanName: 'a' }), `NotYetActive ${entry}.pools[0].spanName`],
     ['a slip in what checks servers', proxy({ mtsl: {} }), `UnknownProtectingField ${entry}.mtsl`, '`mtls`'],
     ['a half certificate', proxy({ mtls: { certBase64: 'YQ==' } }), `InvalidField ${entry}.mtls`, '`keyBase64`'],
     ['a limiter without entries', pipeline({ kind: 'RateLimiter' }), `InvalidField ${entry}.urls`, 'missing'],
@@ -251,9 +251,7 @@ describe('a filter of a kind that is not supported yet', () => {
   });
 });
 
-it('names no value and no field that has no effect yet', () => {
-  const [policy = ''] = findingsOf('Pipeline', pool({ loadBalance: { policy: 'best' } }));
-  expect(policy).toMatch(/expected one of `roundRobin`, `random`, `weightedRandom`$/);
+it('names no field that has no effect yet', () => {
   const [field = ''] = findingsOf('Pipeline', pool({ memoryCachee: {} }));
   expect(field).toMatch(/the similar `memoryCache` is not supported yet$/);
 });

@@ -2,6 +2,7 @@
 // cause and a remedy, from which the reference page is generated. The proxy uses the catalogue too, because its rejections
 // end up in the same conditions as findings of the operator.
 
+import { poolDiagnostics } from './pool-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
 import { valueDiagnostics } from './value-diagnostics.ts';
 import type { Origin } from './units.ts';
@@ -307,6 +308,7 @@ export const diagnosticCodes = {
       'In an Ingress, use the path without the pattern, with `pathType: Prefix` for everything below it. In an HTTPServer, use `pathRegexp` or `hostRegexp`.',
   },
   // ── ports and hosts ──
+  ...poolDiagnostics,
   ...tenancyDiagnostics,
   PortSettingConflict: {
     severity: 'error',

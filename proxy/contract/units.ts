@@ -14,6 +14,7 @@
 // restricts access also states `protects: true`: it is always sent, and older proxies reject the unit.
 
 import { z } from 'zod';
+import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 
 const unitName = z.string().min(1).max(1024);
 const ms = z.number().int().min(0);
@@ -297,6 +298,19 @@ export const upstreamContent = z.strictObject({
   /** Live unit whose addresses take part beside `servers`. */
   endpoints: unitName.nullable(),
   balancer: z.enum(['roundRobin', 'random', 'weightedRandom']),
+  /** Replaces `balancer`. */
+  selection: selectionContent.optional().meta({ since: 12 }),
+  sticky: stickyContent.optional().meta({ since: 12 }),
+  slowStart: ms.min(1).optional().meta({ since: 12 }),
+  outliers: outliersContent.optional().meta({ since: 12 }),
+  health: healthContent.optional().meta({ since: 12 }),
+  /** Requests in progress, per proxy. */
+  maxConcurrent: z.number().int().min(1).optional().meta({ since: 12 }),
+  connectTimeout: ms.min(1).optional().meta({ since: 12 }),
+  /** Replaces `--upstream-idle`, and also applies to gRPC streams and tunnels. 0 disables it. */
+  idleTimeout: ms.optional().meta({ since: 12 }),
+  /** Replaces the scheme of `endpoints`. */
+  endpointScheme: z.enum(['http', 'https']).optional().meta({ since: 12, protects: true }),
   /** Per attempt; 0 = none. */
   timeout: ms,
   setUpstreamHost: z.boolean(),

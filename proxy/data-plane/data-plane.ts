@@ -23,7 +23,7 @@ import type { Cut } from '#proxy/exchange/cut.ts';
 import type { PipelineKit } from '#proxy/pipeline/pipeline.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { threadCell, type SeriesPages } from '#proxy/process/series.ts';
-import type { UpstreamKit } from '#proxy/upstream/upstream-instance.ts';
+import type { UpstreamKit } from '#proxy/upstream/kit.ts';
 import { Certificates } from './certificates.ts';
 import { Pipelines } from './pipelines.ts';
 import { Ports, type PortKit } from './ports.ts';
@@ -32,7 +32,7 @@ import { Routes } from './routes.ts';
 import type { Staged } from './staged.ts';
 import type { ServingPlane } from '#proxy/threads/thread-host.ts';
 import { seriesKey } from '#proxy/threads/shared-memory.ts';
-import type { PrepareStep, ResolvedNames } from '#proxy/threads/thread-messages.ts';
+import type { PrepareStep, ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
 import { isRejection, readUnit, rejectionOf } from './unit-door.ts';
 import { Tunnels } from '#proxy/requests/tunnels.ts';
 import { Upstreams } from './upstreams.ts';
@@ -101,6 +101,7 @@ class ThreadPlane implements ServingPlane {
     const texts = new SharedTexts(Number.POSITIVE_INFINITY);
     this.takeSeries(step, texts);
     this.upstreams.begin();
+    for (const news of step.servers ?? []) this.servers(news);
     const mark = this.marker(step);
     const change: Preparing = { step, units: [], staged: new Map(), rejected: new Map(), texts, mark };
     this.preparing = change;
@@ -179,6 +180,10 @@ class ThreadPlane implements ServingPlane {
 
   resolved(names: ResolvedNames): void {
     this.upstreams.setResolved(names);
+  }
+
+  servers(news: ServerNews): void {
+    this.upstreams.setServers(news);
   }
 
   releaseSeries(names: readonly string[]): void {

@@ -15,7 +15,7 @@ import { AddressPlaces } from '#proxy/listeners/address-places.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { isLarge, trimHeap } from '#proxy/process/trim.ts';
 import { addOne, type SeriesHandle, SeriesPages, threadCell, tunnelCells } from '#proxy/process/series.ts';
-import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { IdleConnections } from '#proxy/upstream/idle.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { createDataPlane } from './data-plane.ts';
@@ -86,9 +86,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const clock = { now: () => performance.now(), timer: runLater };
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
-  const { allowUpstreams: allowed, clusterNetworks: inside } = start;
-  const reachable = start.restrictUpstreams ? clusterConnectPolicy(allowed, start.refuseUpstreams) : allowAll;
-  const connectPolicy = tenantConnectPolicy(reachable, { allowed, inside });
+  const connectPolicy = connectPolicyOf(start);
   const { ticketSecret: secret, selfMade } = start;
   const tls = new PortTls({ secret, selfMade, cells: series.thread, log, wallClock: () => Date.now() });
   const plane = createDataPlane({
@@ -106,6 +104,8 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       idle: countedIdle(series.thread),
       bodyIdleMs: start.upstreamIdle ?? 0,
       ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),
+      thread: start.index,
+      onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
       onStalled: () => addOne(series.thread, threadCell.stalledAnswers),
     },
     pipeline: {
@@ -221,6 +221,7 @@ function bound(plane: ServingPlane): ServingPlane {
     abort: () => plane.abort(),
     live: (change) => plane.live(change),
     resolved: (names) => plane.resolved(names),
+    servers: (news) => plane.servers(news),
     releaseSeries: (names) => plane.releaseSeries(names),
     states: () => plane.states(),
     drain: (graceMs, deadlineMs) => plane.drain(graceMs, deadlineMs),

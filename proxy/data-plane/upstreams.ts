@@ -8,17 +8,11 @@ import { ManyMap } from '#proxy/primitives/many-map.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
 import { UpstreamSlot } from '#proxy/upstream/slot.ts';
 import type { Forwarder, ForwarderSettings } from '#proxy/upstream/upstream.ts';
-import {
-  createQueues,
-  createUpstream,
-  disposeQueues,
-  type UpstreamInstance,
-  type UpstreamKit,
-  type UpstreamQueues,
-} from '#proxy/upstream/upstream-instance.ts';
+import { createQueues, disposeQueues, type UpstreamKit, type UpstreamQueues } from '#proxy/upstream/kit.ts';
+import { createUpstream, type UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
 import { References } from './references.ts';
 import type { Staged } from './staged.ts';
-import type { ResolvedNames } from '#proxy/threads/thread-messages.ts';
+import type { ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
 
 export class Upstreams {
   readonly slots = new References((name) => new UpstreamSlot(name));
@@ -28,6 +22,8 @@ export class Upstreams {
   private readonly contents = new Map<string, UpstreamContent>();
   /** Upstreams by host name or endpoints unit. */
   private readonly users = new ManyMap();
+  /** By upstream. A thread that starts gets them before it has built the upstream. */
+  private readonly unhealthy = new Map<string, readonly string[]>();
 
   /** Addresses that the main thread has sent while the current change is prepared. */
   private news: Record<string, readonly string[]> = {};
@@ -57,6 +53,7 @@ export class Upstreams {
         instance.setResolved(this.news);
         if (content.endpoints !== null) instance.setEndpoints(this.endpoints.get(content.endpoints) ?? null);
         if (previous !== null) instance.inherit(previous);
+        instance.selector?.setUnhealthy(this.unhealthy.get(name) ?? []);
         slot.current = instance;
         previous?.dispose();
         this.forgetUses(name);
@@ -94,6 +91,17 @@ export class Upstreams {
       const instance: (UpstreamInstance & HasStates) | null = slot.current;
       for (const state of instance?.states?.() ?? []) yield { ...state, unit: slot.name };
     }
+  }
+
+  setServers(news: ServerNews): void {
+    const selector = this.slots.find(news.upstream)?.current?.selector;
+    if ('ejection' in news) {
+      selector?.eject(news.ejection);
+      return;
+    }
+    if (news.unhealthy.length === 0) this.unhealthy.delete(news.upstream);
+    else this.unhealthy.set(news.upstream, news.unhealthy);
+    selector?.setUnhealthy(news.unhealthy);
   }
 
   dispose(): void {

@@ -52,6 +52,8 @@ export const proxyErrors = {
   CircuitOpen: { status: 503, source: 'upstream', layer: 'upstream' },
   /** The origin is asked in HTTP/2, which has no Upgrade. */
   UpgradeRefused: { status: 501, source: 'internal', layer: 'upstream' },
+  /** Not sent, because the pool has reached `maxConcurrentRequests`. */
+  PoolFull: { status: 503, source: 'internal', layer: 'upstream' },
   PoolExhausted: { status: 503, source: 'internal', layer: 'upstream' },
   // internal
   Internal: { status: 500, source: 'internal', layer: 'internal' },

@@ -1,11 +1,12 @@
 // Checks how the fields of a pool fit together: Easegress's own rules, and those for added fields. Each finding has a path
 // below the given one and a message for the author of the object.
 
+import { durationMs } from '#proxy/primitives/duration.ts';
 import type { Pool, RequestMatcher } from './pool-schema.ts';
 
 export type PoolFinding = [path: string, message: string, code: 'InvalidPool'];
 
-/** Findings of one pool that stands at `path`. */
+/** Findings of one pool at `path`. */
 export function checkPool(pool: Pool, path: string): PoolFinding[] {
   const found: PoolFinding[] = [];
   const add = (at: string, message: string): void => {
@@ -39,6 +40,13 @@ export function checkPool(pool: Pool, path: string): PoolFinding[] {
   }
   if (pool.loadBalance.policy === 'headerHash' && (pool.loadBalance.headerHashKey ?? '') === '') {
     add('loadBalance.headerHashKey', 'policy `headerHash` requires `headerHashKey`; set it to the name of a header');
+  }
+  for (const [index, { source, name }] of (pool.loadBalance.hashKey ?? []).entries()) {
+    if (name !== undefined || !['header', 'cookie', 'query'].includes(source)) continue;
+    add(`loadBalance.hashKey[${index}].name`, `source \`${source}\` requires \`name\`; set it to the one to hash`);
+  }
+  if (pool.outlierDetection !== undefined && durationMs(pool.outlierDetection.ejectionTime) === 0) {
+    add('outlierDetection.ejectionTime', 'an ejection of `0s` has no effect; use a duration such as `30s`');
   }
   if (pool.filter !== undefined) for (const [at, message] of checkMatcher(pool.filter)) add(at, message);
   return found;

@@ -6,7 +6,8 @@ import { z } from 'zod';
 import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
 import { stringMatcherSchema } from './string-matcher-schema.ts';
-import { healthCheckSchema } from './health-check-schema.ts';
+import { type HealthCheck, healthCheckSchema } from './health-check-schema.ts';
+import { loadBalanceSchema, outlierDetectionSchema } from './load-balance-schema.ts';
 import { memoryCacheSchema } from './memory-cache-schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
@@ -26,7 +27,7 @@ const serverSchema = z
       }),
     tags: list(requiredText('A tag.', 256), 64, 'Tags that `serverTags` selects by.').default([]),
     weight: integer(
-      'Relative weight for `weightedRandom`. Set it for all servers of a pool or for none.',
+      'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
       0,
       100,
     ).optional(),
@@ -46,28 +47,6 @@ export function isServerUrl(url: string): boolean {
 export function asHttp(url: string): string {
   return url.startsWith('h2c:') ? `http:${url.slice('h2c:'.length)}` : url;
 }
-
-const stickySessionSchema = z.strictObject({
-  mode: z
-    .enum(['CookieConsistentHash', 'DurationBased', 'ApplicationBased'])
-    .meta({ description: 'How clients are assigned to a server.' }),
-  appCookieName: text('Cookie of the application, for `CookieConsistentHash` and `ApplicationBased`.').optional(),
-  lbCookieName: text('Name of the cookie that the gateway sets.').default('EG_SESSION'),
-  lbCookieExpire: durationField('Lifetime of the cookie that the gateway sets.').default('2h'),
-});
-
-const loadBalanceSchema = z
-  .strictObject({
-    policy: z
-      .enum(['roundRobin', 'random', 'weightedRandom', 'ipHash', 'headerHash', 'cookieHash'])
-      .meta({ description: 'How a server is selected.', inactiveValues: ['ipHash', 'headerHash', 'cookieHash'] })
-      .default('roundRobin'),
-    headerHashKey: text('Header to hash for `headerHash`.').optional(),
-    stickySession: stickySessionSchema
-      .meta({ description: 'Keeps each client on the same server.', inactive: true })
-      .optional(),
-  })
-  .meta({ description: 'Load balancing between the servers.' });
 
 const requestMatcherSchema = z
   .strictObject({
@@ -146,7 +125,26 @@ export const poolSchema = z
       -1 * bytes,
       bytes,
     ).optional(),
-    healthCheck: healthCheckSchema.meta({ inactive: true }).optional(),
+    healthCheck: healthCheckSchema.optional(),
+    outlierDetection: outlierDetectionSchema.optional(),
+    maxConcurrentRequests: integer(
+      'Maximum requests in progress at this pool, per proxy. Further ones get 503.',
+      1,
+      10_000_000,
+    ).optional(),
+    connectTimeout: durationField(
+      'Timeout for connecting to a server, including TLS. 0 or absent means 10s.',
+    ).optional(),
+    idleTimeout: durationField(
+      'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.',
+    ).optional(),
+    serviceScheme: z
+      .enum(['http', 'https'])
+      .meta({ description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.' })
+      .optional(),
+    tlsVerify: flag(
+      'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.',
+    ).optional(),
     spanName: text('Name of the trace span.').meta({ inactive: true }).optional(),
     proxyProtocol: z
       .enum(['v1', 'v2'])
@@ -160,5 +158,15 @@ export const poolSchema = z
   })
   .meta({ description: 'A group of servers.' });
 
-export type Pool = z.infer<typeof poolSchema>;
+/** Fields that the pools of WebSocketProxy and GRPCProxy have as well. */
+export const commonPoolFields = poolSchema.pick({
+  outlierDetection: true,
+  maxConcurrentRequests: true,
+  connectTimeout: true,
+  idleTimeout: true,
+  serviceScheme: true,
+  tlsVerify: true,
+}).shape;
+
+export type Pool = z.infer<typeof poolSchema> & { healthCheck?: HealthCheck | undefined };
 export type RequestMatcher = z.infer<typeof requestMatcherSchema>;

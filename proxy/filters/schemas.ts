@@ -38,6 +38,7 @@ import { webSocketProxySchema } from './web-socket-proxy/schema.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 
 export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
+export { balancingPolicies } from './load-balance-schema.ts';
 export { checkPool } from './pool-rules.ts';
 
 // A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.

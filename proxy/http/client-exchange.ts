@@ -361,6 +361,7 @@ export class ClientExchange implements Body, BodySink {
   tunnelChunk(data: Buffer): void {
     const { writer } = this.connection;
     if (this.over || writer === null) return;
+    this.requestSent += data.length;
     writer.add(data);
     if (writer.full) {
       this.requestPaused = true;

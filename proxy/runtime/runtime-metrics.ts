@@ -5,6 +5,7 @@ import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import { figure, turnedAway } from '#proxy/listeners/figures.ts';
 import { threadCell, tunnelCells } from '#proxy/process/series.ts';
 import { errorCodes } from '#proxy/records/failures.ts';
+import { registerPoolMetrics } from './pool-reports.ts';
 import type { Runtime } from './runtime.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 import type { StreamStatus } from '#proxy/sources/source.ts';
@@ -12,6 +13,7 @@ import type { Serving } from './serving.ts';
 
 export function registerMetrics(metrics: Metrics, { runtime, series }: Serving): void {
   metrics.collect(series.collect);
+  registerPoolMetrics(metrics, runtime.pools);
   metrics.gauge({ name: 'easegress_http_connections', help: 'Open client connections.' }, () =>
     [...runtime.memory.openConnections()].map(([name, count]) => [
       { listener: labelOf({ kind: 'listener', name }) },

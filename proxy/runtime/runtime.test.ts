@@ -10,6 +10,7 @@ import { logTo } from '#proxy/process/log.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
 import { loadUnits } from '#proxy/sources/disk.ts';
 import type { ApplyResult } from '#proxy/sources/source.ts';
+import { allowAll } from '#proxy/upstream/connect-policy.ts';
 import { createResolver } from '#proxy/upstream/resolver.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -100,6 +101,7 @@ class World {
       abort: () => undefined,
       live: (change) => void this.posted.push(`live ${change.upserts.map(({ name }) => name).join(',')}`),
       resolved: (names) => void this.posted.push(`resolved ${Object.keys(names).join(',')}`),
+      servers() {},
       releaseSeries: (names) => void this.posted.push(`release ${names.join(',')}`),
       tickets: () => undefined,
       reopenLog: () => undefined,
@@ -118,6 +120,7 @@ class World {
         now,
         timer,
         series: new SeriesTable(1, { families: seriesFamilies, cap: 100, keepMs: 300_000, now }),
+        connectPolicy: allowAll,
         resolver: (changed) => createResolver({ lookup, timer, changed }),
         threads: (full, memory) =>
           new ThreadGroup({

@@ -15,6 +15,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
 import { loadUnits, openJournal, type Journal, type JournalFigures } from '#proxy/sources/disk.ts';
 import type { ApplyResult, UnitSink, UnitTable as SentTable } from '#proxy/sources/source.ts';
+import type { ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
 import type { Resolver } from '#proxy/upstream/resolver.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
 import { addressText, mayHeal } from '#proxy/threads/bind-rejection.ts';
@@ -25,6 +26,8 @@ import { FilterEvents } from './filter-events.ts';
 import { LiveStates } from './live-states.ts';
 import { NamesInUse } from './names.ts';
 import { planChange, type Plan, type PlanKit } from './plan.ts';
+import { PoolMonitor } from './pool-monitor.ts';
+import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { SharedMemory } from '#proxy/threads/shared-memory.ts';
 import type { PrepareStep } from '#proxy/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/threads/threads.ts';
@@ -50,11 +53,13 @@ export interface RuntimeKit {
   readonly timer: (ms: number, fn: () => void) => () => void;
   readonly resolver: (changed: (names: Readonly<Record<string, readonly string[]>>) => void) => Resolver;
   readonly series: SeriesTable;
+  /** For health checks. */
+  readonly connectPolicy: ConnectPolicy;
   /** Told how many units each change brought. */
   readonly applied?: (units: number) => void;
   /** Threads that start later begin with what it holds; absent: nobody hands out a fleet's. */
   readonly tickets?: TicketSecrets;
-  readonly threads: (full: (index: number) => PrepareStep, memory: SharedMemory) => ThreadGroup;
+  readonly threads: (full: (index: number) => PrepareStep, memory: SharedMemory, pools: PoolMonitor) => ThreadGroup;
 }
 
 export interface Runtime extends UnitSink, AsyncDisposable {
@@ -67,6 +72,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly states: LiveStates;
   readonly threads: ThreadGroup;
   readonly memory: SharedMemory;
+  readonly pools: PoolMonitor;
   /** What became of the units on disk; null = none are kept. */
   readonly disk: JournalFigures | null;
   /** Where a listener binds, once it does. */
@@ -103,6 +109,7 @@ class MainRuntime implements Runtime {
   readonly fleet: Fleet;
   readonly threads: ThreadGroup;
   readonly memory: SharedMemory;
+  readonly pools: PoolMonitor;
   private readonly settings: RuntimeSettings;
   private readonly kit: RuntimeKit;
   private readonly addresses: Addresses;
@@ -127,8 +134,20 @@ class MainRuntime implements Runtime {
     this.fleet = new Fleet(kit);
     this.addresses = new Addresses(settings.portOffset);
     this.memory = new SharedMemory(kit.series, kit.series.threadCount);
-    this.resolver = kit.resolver((names) => this.threads.post({ type: 'resolved', names }));
-    this.threads = kit.threads((index) => this.fullStep(index), this.memory);
+    this.pools = new PoolMonitor({
+      log: kit.log,
+      upstream: { now: kit.now, timer: kit.timer, random: Math.random, connectPolicy: kit.connectPolicy },
+      // The data threads report a full arena.
+      arena: new SharedArena(this.memory.arena, () => {}),
+      unit: (name) => this.units.accepted.get(name),
+      resolved: () => this.resolver.current(),
+      post: (news) => this.threads.post({ type: 'servers', news }),
+    });
+    this.resolver = kit.resolver((names) => {
+      this.threads.post({ type: 'resolved', names });
+      this.pools.namesResolved(names);
+    });
+    this.threads = kit.threads((index) => this.fullStep(index), this.memory, this.pools);
     this.events = new FilterEvents(kit.series);
     const { addresses, names, resolver, events, memory } = this;
     this.planKit = { addresses, names, resolver, series: kit.series, events, memory, timer: kit.timer };
@@ -172,6 +191,7 @@ class MainRuntime implements Runtime {
     const change = this.units.lasting(offered, Date.now());
     this.threads.post({ type: 'live', change });
     this.units.applyLive(change);
+    this.pools.apply(change);
     this.journal?.append({ version: this.units.lastGoodVersion, upserts: change.upserts, removes: change.removes });
   }
 
@@ -221,6 +241,7 @@ class MainRuntime implements Runtime {
     this.timers.clear();
     this.fleet[Symbol.dispose]();
     this.resolver.dispose();
+    this.pools[Symbol.dispose]();
     await this.threads[Symbol.asyncDispose]();
     await this.journal?.[Symbol.asyncDispose]();
     await this.addresses[Symbol.asyncDispose]();
@@ -304,6 +325,7 @@ class MainRuntime implements Runtime {
     this.journal?.append({ version: this.units.lastGoodVersion, upserts: accepted, removes });
     this.names.settle(accepted, removes, this.resolver);
     this.events.settle(accepted, removes);
+    this.pools.apply({ upserts: accepted, removes });
     for (const unit of accepted) this.tellOpen(unit);
     for (const name of removes) {
       this.kit.series.remove(name);
@@ -358,6 +380,7 @@ class MainRuntime implements Runtime {
       shared: this.memory.blocks(index),
       series: this.kit.series.assignments(),
       addresses: this.addresses.all(),
+      servers: this.pools.verdicts(),
     };
   }
 

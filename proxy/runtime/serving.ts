@@ -12,10 +12,12 @@ import type { Log } from '#proxy/process/log.ts';
 import { trimAfter } from '#proxy/process/trim.ts';
 import { threadCell } from '#proxy/process/series.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
+import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { createResolver } from '#proxy/upstream/resolver.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { AccessLogFormat } from '#proxy/records/observer.ts';
 import { shareFigures } from './fleet-figures.ts';
+import { poolStates } from './pool-reports.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
 import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
@@ -99,7 +101,8 @@ export async function startServing(
     tickets,
     applied: trimAfter,
     resolver: (changed) => createResolver({ lookup: allAddresses, timer, changed, failing: failingName(log) }),
-    threads: (full, memory) => {
+    connectPolicy: connectPolicyOf(settings),
+    threads: (full, memory, pools) => {
       const startOf = (index: number): ThreadStart => ({
         ...settings,
         ...budget,
@@ -123,12 +126,17 @@ export async function startServing(
         log,
         now,
         timer,
-        lost: (index) => memory.forgetThread(index),
+        lost: (index) => {
+          memory.forgetThread(index);
+          pools.threadLost(index);
+        },
+        ejected: (upstream, ejection) => pools.ejected(upstream, ejection),
         nameEvent: (name, event, text) => series.nameEvent(name, event, text),
         fatal,
       });
     },
   });
+  runtime.states.add(() => poolStates(runtime.pools, now()));
   shareFigures(runtime, series, now);
   return { runtime, series, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
 }

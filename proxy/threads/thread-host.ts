@@ -6,7 +6,7 @@ import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { LiveChange, Rejection } from '#proxy/contract/messages.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
-import type { FromThread, PrepareStep, ResolvedNames, ToThread } from './thread-messages.ts';
+import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
 
 /** What serves, without what is around it in a thread. */
 export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
@@ -20,6 +20,7 @@ export interface DataPlane {
   abort(): void;
   live(change: LiveChange): void;
   resolved(names: ResolvedNames): void;
+  servers(news: ServerNews): void;
   releaseSeries(names: readonly string[]): void;
   /** Live states of the running units. */
   states(): readonly UnitState[];
@@ -59,6 +60,9 @@ export function hostDataPlane(
         return;
       case 'resolved':
         plane.resolved(message.names);
+        return;
+      case 'servers':
+        plane.servers(message.news);
         return;
       case 'releaseSeries':
         plane.releaseSeries(message.names);

@@ -32,6 +32,23 @@ export interface BindAddress {
   readonly port: number;
 }
 
+/** An endpoint that is taken out of its pool because its requests fail. */
+export interface Ejection {
+  readonly endpoint: string;
+  readonly ms: number;
+  /** Recent ejections of the endpoint, including this one. */
+  readonly times: number;
+  readonly reason: string;
+  /** The last failure was a timeout, so requests that still wait there are unlikely to get a response. */
+  readonly hangs?: boolean;
+}
+
+/** All endpoints of a pool that fail their health check, or one that a thread has ejected. */
+export type ServerNews = { readonly upstream: string } & (
+  | { readonly unhealthy: readonly string[] }
+  | { readonly ejection: Ejection }
+);
+
 /** All that a thread needs for one change. */
 export interface PrepareStep {
   readonly change: UnitChange;
@@ -41,6 +58,8 @@ export interface PrepareStep {
   readonly series: Readonly<Record<string, number>>;
   /** Listener unit → where it binds, for the listeners in the change. */
   readonly addresses: Readonly<Record<string, BindAddress>>;
+  /** Current health verdicts, for a thread that starts. */
+  readonly servers?: readonly ServerNews[];
 }
 
 export type ToThread =
@@ -49,6 +68,7 @@ export type ToThread =
   | { type: 'abort'; id: number }
   | { type: 'live'; change: LiveChange }
   | { type: 'resolved'; names: ResolvedNames }
+  | { type: 'servers'; news: ServerNews }
   | { type: 'tickets'; secret: TicketSecret }
   /** These units' slots go to others. */
   | { type: 'releaseSeries'; names: readonly string[] }
@@ -67,6 +87,7 @@ export type FromThread =
   | { type: 'committed'; id: number }
   | { type: 'drained'; cut: Cut }
   | { type: 'states'; id: number; states: readonly UnitState[] }
+  | { type: 'ejected'; upstream: string; ejection: Ejection }
   | { type: 'log'; level: LogLevel; fields: LogFields; message: string }
   /** What the cell `event` of a filter's counters is called. */
   | { type: 'event'; series: string; event: number; name: string }

@@ -47,6 +47,7 @@ class ScriptedThread {
     abort: () => void this.calls.push('abort'),
     live: () => void this.calls.push('live'),
     resolved: () => undefined,
+    servers() {},
     releaseSeries: () => undefined,
     tickets: () => undefined,
     reopenLog: () => undefined,

@@ -11,7 +11,7 @@ import type { Rejection } from '#proxy/contract/messages.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { ThreadPort } from './thread-port.ts';
-import type { FromThread, PrepareStep, ToThread } from './thread-messages.ts';
+import type { Ejection, FromThread, PrepareStep, ToThread } from './thread-messages.ts';
 
 export interface ThreadGroupOptions {
   readonly count: number;
@@ -28,6 +28,7 @@ export interface ThreadGroupOptions {
   readonly lost: (index: number) => void;
   /** Told what an event of a filter is called that its schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
+  readonly ejected?: (upstream: string, ejection: Ejection) => void;
   /** Too many threads ended: the process should end too. */
   readonly fatal: (error: Error) => void;
   /** A thread that does not answer for so long, and is at the same unit still, is ended. */
@@ -254,6 +255,9 @@ export class ThreadGroup implements AsyncDisposable {
         return;
       case 'log':
         this.options.log[message.level]({ thread: thread.index, ...message.fields }, message.message);
+        return;
+      case 'ejected':
+        this.options.ejected?.(message.upstream, message.ejection);
         return;
       case 'event':
         this.options.nameEvent?.(message.series, message.event, message.name);

@@ -26,6 +26,8 @@ export interface AwaitingCall {
   abandonConnect(why: string): void;
   /** Stops waiting for the withdrawn endpoint. */
   abandonAnswer(why: string): void;
+  /** Sends the request to another endpoint if that is safe; otherwise it keeps waiting. */
+  moveIfSafe(why: string): void;
 }
 
 interface EndpointsChange {
@@ -80,6 +82,11 @@ export class AwaitedCalls {
     for (const call of this.all()) {
       if (call.connecting && call.endpoint === endpoint) call.abandonConnect('another connection to it timed out');
     }
+  }
+
+  /** `endpoint` was ejected because it does not respond. */
+  endpointHangs(endpoint: string): void {
+    for (const call of this.all()) if (call.endpoint === endpoint) call.moveIfSafe('the endpoint was ejected');
   }
 
   /** A copy: whoever is told may leave the list, and begin other calls. */

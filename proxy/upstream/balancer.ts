@@ -1,7 +1,5 @@
-// Which target takes the next request. A balancer sees only the targets that can serve now, in the order of the spec;
-// health, readiness and pools are not its business. One is built per set of targets, so that all that depends on the
-// set is prepared once; `pick` runs per request. Balancers that look at the request (hashes, sticky sessions) or at
-// the load of a target come behind the same interface (client-affinity.ts).
+// Policies that select a target without looking at the request; hashing.ts has the others. A balancer only sees the targets
+// that can serve, in the order of the spec. It is built once per set of targets, and `pick` runs per request.
 
 import type { RelayedClient, UpstreamRequest } from './upstream.ts';
 
@@ -9,6 +7,8 @@ import type { RelayedClient, UpstreamRequest } from './upstream.ts';
 export interface BalancerTarget {
   /** -1 = none stated. */
   readonly weight: number;
+  /** Requests of this thread in progress, if they are counted. */
+  readonly load?: { readonly active: number } | null;
 }
 
 /** What a choice may depend on besides the request. */
@@ -36,11 +36,13 @@ export type BalancerPolicy = keyof typeof balancers;
 
 type CreateBalancer = <T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions) => Balancer<T>;
 
-/** Every policy by the name that the spec uses (reference: `loadBalance.policy`). */
+/** By their names in `loadBalance.policy`. */
 export const balancers = {
   roundRobin: createRoundRobin,
   random: createRandom,
   weightedRandom: createWeightedRandom,
+  weightedRoundRobin: createWeightedRoundRobin,
+  leastRequest: createLeastRequest,
 } satisfies Record<string, CreateBalancer>;
 
 export function createBalancer<T extends BalancerTarget>(
@@ -108,4 +110,71 @@ function firstAbove(bounds: readonly number[], point: number): number {
     else low = middle + 1;
   }
   return low;
+}
+
+/** Smooth: weights 5, 1, 1 give a a b a c a a instead of five requests in a row. */
+function createWeightedRoundRobin<T extends BalancerTarget>(
+  targets: readonly T[],
+  options: BalancerOptions,
+): Balancer<T> {
+  const weights = weightsOf(targets);
+  if (weights.every((weight) => weight === weights[0])) return createRoundRobin(targets, options);
+  const credits = weights.map(() => 0);
+  return {
+    pick(_, choice) {
+      let best = -1;
+      let total = 0;
+      for (let i = 0; i < targets.length; i++) {
+        const weight = weights[i] as number;
+        if (weight === 0 || choice?.passed?.has(targets[i] as T) === true) continue;
+        total += weight;
+        credits[i] = (credits[i] as number) + weight;
+        if (best === -1 || (credits[i] as number) > (credits[best] as number)) best = i;
+      }
+      if (best === -1) return null;
+      credits[best] = (credits[best] as number) - total;
+      return targets[best] as T;
+    },
+    position: 0,
+  };
+}
+
+/** Larger pools are sampled, so that a pick takes constant time. */
+const mostCompared = 16;
+
+/** Fewest requests in progress per weight. The target whose turn it is wins a tie, so idle pools follow the weights. */
+function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
+  const weights = weightsOf(targets);
+  const rivals = targets.filter((_, index) => weights[index] !== 0);
+  const turns = createWeightedRoundRobin(targets, options);
+  return {
+    pick(request, choice) {
+      const passed = choice?.passed;
+      let best = turns.pick(request, choice);
+      if (best !== null && passed?.has(best) === true) best = null;
+      let lowest = best === null ? Number.POSITIVE_INFINITY : loadOf(best);
+      const start = Math.floor(options.random() * rivals.length);
+      for (let i = 0; lowest > 0 && i < Math.min(rivals.length, mostCompared); i++) {
+        const rival = rivals[(start + i) % rivals.length] as T;
+        const load = loadOf(rival);
+        if (load >= lowest || passed?.has(rival) === true) continue;
+        best = rival;
+        lowest = load;
+      }
+      return best;
+    },
+    get position() {
+      return turns.position;
+    },
+  };
+}
+
+function loadOf({ load, weight }: BalancerTarget): number {
+  return (load?.active ?? 0) / Math.max(1, weight);
+}
+
+/** A missing weight counts as 1. If all weights are 0, the targets share equally. */
+export function weightsOf(targets: readonly BalancerTarget[]): number[] {
+  const allZero = targets.every(({ weight }) => weight === 0);
+  return targets.map(({ weight }) => (allZero || weight < 0 ? 1 : weight));
 }

@@ -16,6 +16,7 @@ import { asksUpgrade, type ExchangeObserver } from '#proxy/http/client-exchange.
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from './awaited.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './pool.ts';
+import type { Selector } from './selector.ts';
 import type { SilentEndpoints } from './silent.ts';
 import type { Target } from './target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
@@ -27,6 +28,9 @@ export interface CallOwner {
   readonly deadlines: DeadlineQueue | null;
   /** How far answers have come is looked at so often; null = they may stand still for ever. */
   readonly stalls: DeadlineQueue | null;
+  /** `stalls` also applies to tunnels and gRPC streams. */
+  readonly limitsStreams: boolean;
+  readonly selector: Selector | null;
   /** Null = its endpoints are never withdrawn. */
   readonly awaited: AwaitedCalls | null;
   /** An answer's body stood still. */
@@ -53,8 +57,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   later: AwaitingCall | null = null;
   withdrawal: Withdrawal | null = null;
   endpoint = '';
+  target: Target;
   private readonly owner: CallOwner;
-  private target: Target;
   private readonly request: UpstreamRequest;
   private readonly callbacks: UpstreamCallbacks;
   private exchange: OriginExchange | null = null;
@@ -98,6 +102,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     const { target, owner } = this;
     owner.deadlines?.add(this);
     owner.awaited?.add(this);
+    this.addLoad(1);
     this.address = target.pools.length === 1 ? 0 : target.next(0, owner.now());
     const pool = this.poolAt(this.address);
     const connection = pool?.take(asksUpgrade(this.request)) ?? null;
@@ -120,7 +125,9 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     }
     this.over = true;
     this.stop(cause);
-    this.owner.left(this);
+    this.leave();
+    // A time limit counts against the server; a client that leaves does not.
+    if (cause.code === 'UpstreamTimeout') this.blame(cause);
   }
 
   // ── the connection ──
@@ -136,6 +143,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.cancelConnect = null;
     const now = owner.now();
     target.refused(this.address, now);
+    this.blame(error);
     if (error.code === 'ConnectTimeout') {
       // Idle connections to this endpoint are probably dead too.
       this.poolAt(this.address)?.doubt?.(now);
@@ -156,7 +164,9 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     }
     const other = this.owner.another(this.request, this.callbacks, refused);
     if (other === null) return false;
+    this.addLoad(-1);
     this.target = other;
+    this.addLoad(1);
     this.tried = 0;
     this.address = other.next(0, now);
     return true;
@@ -184,15 +194,18 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.owner.awaited?.remove(this);
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
     this.releaseBody(null);
-    // A tunnel has the time-outs of its own.
     const goesOn = body !== null || this.request.body !== null;
-    if (goesOn && head.status !== 101 && !this.isCall(head)) this.owner.stalls?.add(this);
+    if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isCall(head))))
+      this.owner.stalls?.add(this);
+    this.owner.selector?.responded(this, this.request, head);
     this.callbacks.head(head, body);
   }
 
   failed(error: ProxyError): void {
     if (this.over) return;
     const again = this.mayRepeat(error);
+    // Healthy servers close idle connections too.
+    if (!again) this.blame(error);
     // Also what may go to the same one again: its Pod may have ended, and then nobody answers there.
     if ((again || this.maySwitch(error)) && (this.turnAway() || again)) {
       this.repeated = true;
@@ -209,7 +222,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (this.over) return;
     this.over = true;
     this.owner.stalls?.remove(this);
-    this.owner.left(this);
+    this.leave();
   }
 
   /**
@@ -237,7 +250,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (this.reused) this.poolAt(this.address)?.doubt?.(this.owner.now() - ms);
     this.over = true;
     this.stop(error);
-    this.owner.left(this);
+    this.leave();
+    this.blame(error);
     this.callbacks.error(error);
   }
 
@@ -277,6 +291,32 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   abandonAnswer(why: string): void {
     this.abandoned = true;
     this.exchange?.breakOff(new ProxyError('UpstreamTimeout', why, { retry: 'idempotent' }));
+  }
+
+  moveIfSafe(why: string): void {
+    const { connecting, request, owner } = this;
+    const reads = !this.repeated && !this.abandoned && request.body === null && safe.has(request.method);
+    if (this.over || !(connecting || reads)) return;
+    owner.deadlines?.remove(this);
+    owner.deadlines?.add(this);
+    if (connecting) this.abandonConnect(why);
+    else this.abandonAnswer(why);
+  }
+
+  /** A failure during an upload may be the fault of the client, who must not be able to eject servers. */
+  private blame(error: ProxyError): void {
+    const uploading = this.request.body !== null && this.sends > 0 && !this.taken;
+    if (!uploading || error.retry === 'unsent') this.owner.selector?.failed(this.endpoint, error);
+  }
+
+  private addLoad(change: number): void {
+    const { load } = this.target;
+    if (load !== null) load.active += change;
+  }
+
+  private leave(): void {
+    this.addLoad(-1);
+    this.owner.left(this);
   }
 
   private poolAt(index: number): Pool | undefined {
@@ -358,7 +398,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (this.over) return;
     this.over = true;
     this.stop(error);
-    this.owner.left(this);
+    this.leave();
     this.callbacks.error(error);
   }
 

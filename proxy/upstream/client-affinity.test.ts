@@ -8,12 +8,12 @@ import { createClientAffinity } from './client-affinity.ts';
 import type { RelayedClient, Upstream } from './upstream.ts';
 
 interface Pod {
-  readonly ownHost: string;
+  readonly id: string;
   readonly weight: number;
 }
 
 const request = makeRequest();
-const pods = Array.from({ length: 10 }, (_, n): Pod => ({ ownHost: `10.1.0.${n + 1}:8080`, weight: 1 }));
+const pods = Array.from({ length: 10 }, (_, n): Pod => ({ id: `10.1.0.${n + 1}:8080`, weight: 1 }));
 const addresses = Array.from({ length: 5_000 }, (_, n) => `192.168.${n >> 8}.${n & 255}`);
 const clientAt = (address: string): RelayedClient => ({ address, port: 0, localAddress: '', localPort: 0 });
 

@@ -94,3 +94,15 @@ function blockList(cidrs: readonly string[]): BlockList {
   }
   return list;
 }
+
+/** The policy that the flags of a proxy ask for. */
+export function connectPolicyOf(settings: {
+  readonly restrictUpstreams: boolean;
+  readonly allowUpstreams: readonly string[];
+  readonly refuseUpstreams?: readonly string[];
+  readonly clusterNetworks?: readonly string[];
+}): ConnectPolicy {
+  const { allowUpstreams: allowed, clusterNetworks: inside } = settings;
+  const reachable = settings.restrictUpstreams ? clusterConnectPolicy(allowed, settings.refuseUpstreams) : allowAll;
+  return tenantConnectPolicy(reachable, { allowed, inside });
+}

@@ -5,13 +5,17 @@ import type { EndpointsContent, UpstreamContent } from '#proxy/contract/units.ts
 type Server = UpstreamContent['servers'][number];
 
 /** Ready addresses; terminating ones only when nothing else can serve. */
-export function endpointServers(endpoints: EndpointsContent | null, others: boolean): Server[] {
+export function endpointServers(
+  endpoints: EndpointsContent | null,
+  others: boolean,
+  forced?: Server['scheme'],
+): Server[] {
   if (endpoints === null) return [];
   const { addresses, scheme, protocol } = endpoints;
   let usable = addresses.filter((address) => address.ready && !address.terminating);
   if (usable.length === 0 && !others) usable = addresses.filter((address) => address.terminating);
   return usable.map(({ ip, port, outside }) => ({
-    scheme,
+    scheme: forced ?? scheme,
     protocol,
     host: ip,
     port,

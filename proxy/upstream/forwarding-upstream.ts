@@ -8,7 +8,8 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import { connect } from './connect.ts';
 import { TcpTunnel } from './tcp-tunnel.ts';
 import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
-import { createUpstream, type UpstreamInstance, type UpstreamKit, type UpstreamQueues } from './upstream-instance.ts';
+import type { UpstreamKit, UpstreamQueues } from './kit.ts';
+import { createUpstream, type UpstreamInstance } from './upstream-instance.ts';
 
 /** Upstreams beyond that are closed, the least recently used first. Requests in progress are finished. */
 const mostServers = 1000;

@@ -26,6 +26,8 @@ export class Target implements Destination, BalancerTarget {
   readonly pools: readonly Pool[];
   /** Requests that ask for an upgrade may go there. */
   readonly upgrades: boolean;
+  /** Requests in progress. Only pools with a selector count them. */
+  load: { active: number } | null = null;
   private turn = 0;
   /** By index of the pool; null = none has refused yet. */
   private avoidUntil: number[] | null = null;
@@ -45,10 +47,15 @@ export class Target implements Destination, BalancerTarget {
     this.upgrades = pool?.upgrades === true;
   }
 
-  /** The same server by other connections. */
-  with(pool: Pool): Target {
+  /** Identifies the server in hashes and cookies. */
+  get id(): string {
+    return this.ownHost + this.pathPrefix;
+  }
+
+  /** The same server with other connections. */
+  with(...pools: Pool[]): Target {
     const copy = Object.create(Target.prototype) as Target;
-    return Object.assign(copy, this, { pools: [pool], upgrades: pool.upgrades, avoidUntil: null });
+    return Object.assign(copy, this, { pools, upgrades: pools[0]?.upgrades === true, avoidUntil: null });
   }
 
   /** The pool for an attempt; `tried` is a bit set of those that failed in this call already. -1 when none is left. */
@@ -73,7 +80,7 @@ export class Target implements Destination, BalancerTarget {
   }
 }
 
-/** Reference 3.1.2: keepHost, then setUpstreamHost, then by whether the server is stated by address or by name. */
+/** As in Easegress: keepHost, then setUpstreamHost, then by whether the server is stated by address or by name. */
 function chooseHost(server: Server, setUpstreamHost: boolean, ownHost: string): string | null {
   if (server.keepHost) return null;
   if (setUpstreamHost) return ownHost;

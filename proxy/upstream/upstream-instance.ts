@@ -1,6 +1,6 @@
-// One version of an upstream unit at work: its targets, their pools, the balancer and the time-outs. Addresses come
-// from outside (resolved names, endpoints) and change in place. The next version takes over the pools of endpoints
-// that stay; what is left closes when it is disposed, calls under way finish first.
+// One running version of an upstream unit: its targets, their connection pools, the balancer and the timeouts. Addresses
+// come from resolved names and endpoints, and change in place. The next version takes over the pools of endpoints that
+// remain. The other pools close when this version is disposed of, after their calls have finished.
 
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
@@ -8,83 +8,28 @@ import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { asksUpgrade } from '#proxy/http/client-exchange.ts';
 import { AutoPool } from './auto-pool.ts';
-import { AwaitedCalls, withdrawalMs } from './awaited.ts';
+import { AwaitedCalls } from './awaited.ts';
 import { type Balancer, createBalancer } from './balancer.ts';
 import { Call, type CallOwner, looksUntilStalled } from './call.ts';
 import { createClientAffinity } from './client-affinity.ts';
-import { type ConnectKit, type ConnectTarget, connectTimeoutMs, TlsTarget, tlsContext } from './connect.ts';
-import type { ConnectPolicy } from './connect-policy.ts';
-import { type Clock, DeadlineQueue } from './deadlines.ts';
+import { type ConnectKit, type ConnectTarget, TlsTarget, tlsContext } from './connect.ts';
+import { Concurrency } from './concurrency.ts';
+import type { DeadlineQueue } from './deadlines.ts';
 import { endpointServers } from './endpoint-servers.ts';
 import { Http2Pool } from './http2-pool.ts';
-import { IdleBudget, type IdleConnections } from './idle.ts';
-import { EndpointPool, idleTimeoutMs, type Pool } from './pool.ts';
+import { IdleBudget } from './idle.ts';
+import { createQueues, disposeQueues, queueOf, type UpstreamKit, type UpstreamQueues } from './kit.ts';
+import { EndpointPool, type Pool } from './pool.ts';
 import { Logins, logsIn } from './logins.ts';
 import { RelayedPool } from './relayed-pool.ts';
 import type { Addresses } from './resolver.ts';
 import type { RetryOwner } from './retry.ts';
 import { Policies, type SharedCounters } from './policies.ts';
 import { RetryBudget } from './retry-budget.ts';
-import { SilentEndpoints } from './silent.ts';
+import { needsSelector, Selector } from './selector.ts';
+import type { SilentEndpoints } from './silent.ts';
 import { Target } from './target.ts';
 import type { ClientLink, Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
-
-/** What an upstream uses besides its content. Nothing is global. */
-export interface UpstreamKit extends Clock {
-  /** [0, 1). */
-  random(): number;
-  readonly connectPolicy: ConnectPolicy;
-  /** Of all upstreams together; none = each by itself. */
-  readonly idle?: IdleConnections;
-  /** Milliseconds without a byte of an answer's body; 0 or none = any time. */
-  readonly bodyIdleMs?: number;
-  /** An answer was broken off for that. */
-  readonly onStalled?: () => void;
-  /** Milliseconds without a byte until an answer's head, after its endpoint was withdrawn; 0 = any time, none = 30 s. */
-  readonly withdrawnMs?: number;
-  /** None = of this thread alone. */
-  readonly common?: SharedCounters;
-  /** None = the upstream has its own. */
-  readonly shared?: UpstreamQueues;
-}
-
-/** What all upstreams of a thread may share: each is a queue of deadlines of one length. */
-export interface UpstreamQueues {
-  readonly connect: ConnectKit;
-  readonly stalls: DeadlineQueue | null;
-  readonly withdrawals: DeadlineQueue | null;
-  readonly idle: DeadlineQueue;
-  /** Until an answer's head, by milliseconds: nearly all upstreams of Ingresses have the same. */
-  readonly heads: Map<number, DeadlineQueue>;
-  readonly silent: SilentEndpoints;
-}
-
-export function createQueues(kit: UpstreamKit): UpstreamQueues {
-  const { bodyIdleMs = 0, withdrawnMs = 30_000 } = kit;
-  return {
-    connect: { policy: kit.connectPolicy, deadlines: new DeadlineQueue(connectTimeoutMs, kit) },
-    stalls: bodyIdleMs > 0 ? new DeadlineQueue(bodyIdleMs / looksUntilStalled, kit) : null,
-    withdrawals: withdrawnMs > 0 ? new DeadlineQueue(withdrawalMs(withdrawnMs), kit) : null,
-    idle: new DeadlineQueue(idleTimeoutMs, kit),
-    heads: new Map(),
-    silent: new SilentEndpoints(),
-  };
-}
-
-/** Nothing in them expires any more. */
-export function disposeQueues({ connect, stalls, withdrawals, idle, heads }: UpstreamQueues): void {
-  connect.deadlines.dispose();
-  stalls?.dispose();
-  withdrawals?.dispose();
-  idle.dispose();
-  for (const queue of heads.values()) queue.dispose();
-}
-
-function headQueue({ heads }: UpstreamQueues, ms: number, clock: Clock): DeadlineQueue {
-  const queue = heads.get(ms) ?? new DeadlineQueue(ms, clock);
-  heads.set(ms, queue);
-  return queue;
-}
 
 export interface UpstreamStats {
   readonly targets: number;
@@ -122,6 +67,9 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private successor: UpstreamInstance | null = null;
   private targets: readonly Target[] = [];
   private balancer: Balancer<Target>;
+  /** If there is one, it is also the balancer. */
+  selector: Selector | null;
+  private readonly concurrency: Concurrency | null;
   /** Null until a client logs in. */
   private logins: Logins | null = null;
   /** Null without any. */
@@ -137,10 +85,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.content = content;
     this.kit = kit;
     this.queues = kit.shared ?? createQueues(kit);
-    this.deadlines = content.timeout > 0 ? headQueue(this.queues, content.timeout, kit) : null;
+    this.deadlines = content.timeout > 0 ? queueOf(this.queues, content.timeout, kit) : null;
     this.policies = this.policiesOf(content);
     this.budget = new IdleBudget(content.maxIdleConns, content.maxIdleConnsPerHost, this.queues.idle, kit.idle);
-    this.awaited = content.endpoints === null ? null : new AwaitedCalls();
+    this.awaited = content.endpoints === null && content.outliers === undefined ? null : new AwaitedCalls();
+    this.selector = needsSelector(content) ? new Selector(name, content, kit) : null;
+    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, kit.common);
     const { ca, certificate, key } = content.tls;
     if (ca !== '' || certificate !== '' || key !== '') this.secureContext = tlsContext(content.tls);
     this.balancer = createBalancer(content.balancer, [], { random: () => kit.random(), position: 0 });
@@ -152,7 +102,25 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   get stalls(): DeadlineQueue | null {
-    return this.queues.stalls;
+    const { idleTimeout } = this.content;
+    if (idleTimeout === undefined) return this.queues.stalls;
+    return idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / looksUntilStalled, this.kit);
+  }
+
+  get limitsStreams(): boolean {
+    return this.content.idleTimeout !== undefined;
+  }
+
+  private get connectKit(): ConnectKit {
+    const {
+      queues,
+      content: { connectTimeout: ms },
+    } = this;
+    return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.kit) };
+  }
+
+  private get usable(): readonly Target[] {
+    return this.selector?.usable ?? this.targets;
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
@@ -163,7 +131,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const { retry, breaker, timeLimit } = content;
     if (retry === undefined && breaker === undefined && timeLimit === undefined && !content.redirects) return null;
     const { kit } = this;
-    const limits = timeLimit === undefined ? null : headQueue(this.queues, timeLimit, kit);
+    const limits = timeLimit === undefined ? null : queueOf(this.queues, timeLimit, kit);
     const own: SharedCounters = { now: () => kit.now(), counters: (_, slots) => new Int32Array(slots) };
     return new Policies(this.name, content, { owner: this, shared: kit.common ?? own, limits });
   }
@@ -182,7 +150,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     let target = failed === null ? null : this.another(request, callbacks, failed);
     target ??= tied ? this.tiedTarget(request, callbacks) : this.pick(request, callbacks);
     if (target === null) {
-      callbacks.error(new ProxyError('NoEndpoint', `${this.title} has no usable endpoint`));
+      const lacking = this.targets.length === 0 ? 'usable' : 'healthy';
+      callbacks.error(new ProxyError('NoEndpoint', `${this.title} has no ${lacking} endpoint`));
       return noCall;
     }
     if (!target.upgrades && asksUpgrade(request)) {
@@ -191,6 +160,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
         callbacks.error(this.noUpgrade());
         return noCall;
       }
+    }
+    if (this.concurrency?.acquire(this.content.maxConcurrent ?? 0, this.kit.thread) === false) {
+      callbacks.error(new ProxyError('PoolFull', `${this.title} has reached \`maxConcurrentRequests\``));
+      return noCall;
     }
     this.active++;
     const call = new Call(this, target, request, callbacks);
@@ -210,7 +183,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const fits = ({ pools, upgrades }: Target): boolean =>
       (upgrades || !upgrade) && pools.some(({ endpoint }) => !refused.has(endpoint));
     // A random choice may miss the only one that is left.
-    const left = (): Target | undefined => this.targets.find((target) => target.weight !== 0 && fits(target));
+    const left = (): Target | undefined => this.usable.find((target) => target.weight !== 0 && fits(target));
     const target = this.pickAwake(request, callbacks, fits) ?? left() ?? null;
     if (target === null) return null;
     const client = this.logins?.clientOf(request) ?? null;
@@ -236,7 +209,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       // Of several addresses the target takes those that answer.
       if (!silent.some || pool === undefined || others.length > 0) return target;
       if (!silent.rests(pool.endpoint, now)) {
-        silent.asked(pool.endpoint, now, connectTimeoutMs);
+        silent.asked(pool.endpoint, now, this.connectKit.deadlines.ms);
         return target;
       }
       resting ??= target;
@@ -251,7 +224,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   /** Where only some servers speak HTTP/1.1; null = none does. */
   private upgradingTarget(): Target | null {
-    const able = this.targets.filter(({ upgrades, weight }) => upgrades && weight !== 0);
+    const able = this.usable.filter(({ upgrades, weight }) => upgrades && weight !== 0);
     return able[Math.floor(this.kit.random() * able.length)] ?? null;
   }
 
@@ -311,9 +284,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const sameEndpoints = this.content.endpoints === previous.content.endpoints;
     if (sameEndpoints) {
       this.endpoints ??= previous.endpoints;
-      this.awaited = previous.awaited;
+      this.awaited = previous.awaited ?? this.awaited;
     }
     previous.successor = this;
+    if (this.selector !== null) this.selector = previous.selector ?? this.selector;
     this.budgetOfRetries = previous.budgetOfRetries;
     this.rebuild();
     const position = this.content.balancer === previous.content.balancer ? previous.balancer.position : 0;
@@ -324,13 +298,13 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
         const taken = former.get(own.key);
         if (taken === undefined) return own;
         former.delete(own.key);
-        taken.pool.move(this.queues.connect, this.budget);
+        taken.pool.move(this.connectKit, this.budget);
         return taken;
       });
       previous.pools = Array.from(former.values());
       this.logins = previous.logins;
       previous.logins = null;
-      for (const pool of this.logins?.pools ?? []) pool.move(this.queues.connect, this.budget);
+      for (const pool of this.logins?.pools ?? []) pool.move(this.connectKit, this.budget);
     }
     this.rebuild(position);
     if (sameEndpoints) this.tellAwaited(previous.endpoints);
@@ -367,6 +341,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   left(): void {
     this.active--;
+    this.concurrency?.release(this.kit.thread);
     if (this.disposed) this.stopTimersWhenDone();
   }
 
@@ -385,7 +360,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       const pools = addresses.map((address) => poolOf(server, address));
       if (pools.length > 0) targets.push(new Target(server, this.content, pools));
     }
-    for (const server of endpointServers(this.endpoints, targets.length > 0)) {
+    for (const server of endpointServers(this.endpoints, targets.length > 0, this.content.endpointScheme)) {
       targets.push(new Target(server, this.content, [poolOf(server, server.host)]));
     }
     for (const [key, { pool }] of former) if (!used.has(key)) pool.drain();
@@ -395,9 +370,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.logins?.follow(this.targets);
     // Where others take part beside the Service, the balancer of the pool decides.
     const byClient = this.endpoints?.affinity === 'client' && this.content.servers.length === 0;
-    this.balancer = byClient
-      ? createClientAffinity(this.targets)
-      : createBalancer(this.content.balancer, this.targets, { random: () => this.kit.random(), position });
+    const { selector, content, awaited } = this;
+    if (selector !== null) this.balancer = selector.update({ content, targets: this.targets, byClient, awaited });
+    else if (byClient) this.balancer = createClientAffinity(this.targets);
+    else this.balancer = createBalancer(content.balancer, this.targets, { random: () => this.kit.random(), position });
   }
 
   private poolOf(
@@ -425,8 +401,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   private createPool(to: ConnectTarget): Pool {
-    const { budget, queues } = this;
-    const connectKit = queues.connect;
+    const { budget, connectKit } = this;
     const { proxyProtocol: version } = this.content;
     if (version === undefined) return this.plainPool(to, connectKit, budget);
     const create = (target: ConnectTarget, kit: ConnectKit, of: IdleBudget): Pool => this.plainPool(target, kit, of);

@@ -93,6 +93,7 @@ function poolOf(
 }
 
 function withSettings(fields: Fields, { settings }: IngressSpec): Fields {
-  const { loadBalance, serverMaxBodySize, timeout } = settings;
-  return { ...fields, loadBalance: { policy: loadBalance }, ...(timeout === '' ? {} : { timeout }), serverMaxBodySize };
+  const { loadBalance: policy, headerHashKey, serverMaxBodySize, timeout } = settings;
+  const loadBalance = headerHashKey === undefined ? { policy } : { policy, headerHashKey };
+  return { ...fields, loadBalance, ...(timeout === '' ? {} : { timeout }), serverMaxBodySize };
 }

@@ -6,9 +6,11 @@ import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { compileAllowed } from '../allowed-servers.ts';
+import { grpcHealthCheckSchema } from '../health-check-schema.ts';
+import { balancingPolicies } from '../load-balance-schema.ts';
 import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { checkMainPool, checkPool, type PoolFinding } from '../pool-rules.ts';
-import { isServerUrl, type Pool, poolSchema, type RequestMatcher } from '../pool-schema.ts';
+import { commonPoolFields, isServerUrl, type Pool, poolSchema, type RequestMatcher } from '../pool-schema.ts';
 import { stringMatcherSchema } from '../string-matcher-schema.ts';
 
 const serverSchema = z
@@ -25,7 +27,7 @@ const serverSchema = z
       }),
     tags: list(requiredText('A tag.', 256), 64, 'Tags that `serverTags` selects by.').default([]),
     weight: integer(
-      'Relative weight for `weightedRandom`. Set it for all servers of a pool or for none.',
+      'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
       0,
       100,
     ).optional(),
@@ -63,13 +65,13 @@ const { service, serviceRegistry, serviceName, serverTags, circuitBreakerPolicy,
 const loadBalanceSchema = z
   .strictObject({
     policy: z
-      .enum(['roundRobin', 'random', 'weightedRandom', 'ipHash', 'headerHash', 'forward'])
+      .enum([...balancingPolicies, 'forward'])
       .meta({
         description: 'How a server is selected. `forward` uses the address in the metadata `forwardKey`.',
-        inactiveValues: ['ipHash', 'headerHash'],
       })
       .default('roundRobin'),
     headerHashKey: text('Metadata to hash for `headerHash`.').optional(),
+    ...poolSchema.shape.loadBalance.unwrap().pick({ hashKey: true, slowStart: true }).shape,
     forwardKey: text('Metadata with the address of the server, as `host:port`, for `forward`.').optional(),
     forwardTo: list(
       requiredText('A host, a glob pattern or a network, with or without a port.', 300).refine(
@@ -96,6 +98,8 @@ const grpcPoolSchema = z
       .meta({ description: 'Makes this a candidate pool, which handles only matching calls.' })
       .optional(),
     circuitBreakerPolicy,
+    healthCheck: grpcHealthCheckSchema.optional(),
+    ...commonPoolFields,
     spanName,
   })
   .meta({ description: 'A group of servers.' });
@@ -112,7 +116,7 @@ const spec = z.strictObject({
   ).min(1),
   timeout: durationField('Timeout of a whole call, including its streams. 0 or absent disables it.').optional(),
   borrowTimeout: durationField('Has no effect: calls share connections and do not wait for one.').optional(),
-  connectTimeout: durationField('Has no effect: after 10 s the call goes to another server.').optional(),
+  connectTimeout: durationField('Has no effect: use `connectTimeout` of a pool.').optional(),
   initConnsPerHost: integer('Has no effect: connections are opened when they are needed.', 0, most).default(0),
   maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, most).default(1024),
   mtls: mtlsSchema.optional(),
@@ -172,10 +176,11 @@ function checkForward({ loadBalance }: GrpcPool, path: string): PoolFinding[] {
 
 /** What Proxy would say for it. */
 function asPool({ servers, filter, loadBalance, ...pool }: GrpcPool): Pool {
-  const { policy, headerHashKey } = loadBalance;
+  const { policy, headerHashKey, hashKey, slowStart } = loadBalance;
   return poolSchema.parse({
     ...pool,
-    loadBalance: { policy, headerHashKey },
+    healthCheck: pool.healthCheck === undefined ? undefined : { grpc: {}, ...pool.healthCheck },
+    loadBalance: { policy, headerHashKey, hashKey, slowStart },
     servers: servers.map((server) => ({ ...server, url: asUrl(server.url) })),
     filter: filter === undefined ? undefined : asMatcher(filter),
     protocol: 'http2',

@@ -3,7 +3,7 @@
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
-import { cookieOf } from '../cookies.ts';
+import { cookieOf } from '#proxy/exchange/cookies.ts';
 import { CookieSeal } from './sealed-cookies.ts';
 
 export interface Session {

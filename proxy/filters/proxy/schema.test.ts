@@ -52,9 +52,7 @@ describe('the fields of Proxy', () => {
       'pools[].serviceRegistry',
       'pools[].serviceName',
       'pools[].serverTags',
-      'pools[].loadBalance.stickySession',
       'pools[].memoryCache',
-      'pools[].healthCheck',
       'pools[].spanName',
     ]);
     expect(proxySchema.inactive.filter((field) => field.protects)).toEqual([]);

@@ -11,7 +11,7 @@ import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { clientNetwork } from '#proxy/primitives/ip.ts';
-import { cookieOf } from '../cookies.ts';
+import { cookieOf } from '#proxy/exchange/cookies.ts';
 import { type StringTest, compileStringMatcher } from '../string-matcher.ts';
 import { ClientLimiters, clientTableWords } from './client-limiters.ts';
 import { Limiter, limiterSlots, refused } from './limiter.ts';

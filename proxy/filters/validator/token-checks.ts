@@ -1,7 +1,7 @@
 // `jwt` and `oauth2.jwt`: a token that the client shows is checked here, without asking anybody.
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { cookieOf } from '../cookies.ts';
+import { cookieOf } from '#proxy/exchange/cookies.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
 import type { JwtSpec, TokenSpec } from './jwt-schema.ts';
 import type { OAuth2Spec } from './oauth2-schema.ts';

@@ -2,13 +2,13 @@
 
 import { z } from 'zod';
 import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
-import { flag, integer, list, map, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
+import { flag, integer, list, requiredText } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { compileGlob } from '../glob.ts';
+import { anyHealthCheckSchema, webSocketHealthCheckSchema } from '../health-check-schema.ts';
 import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { checkMainPool, checkPool } from '../pool-rules.ts';
-import { isServerUrl, type Pool, poolSchema } from '../pool-schema.ts';
+import { commonPoolFields, isServerUrl, type Pool, poolSchema } from '../pool-schema.ts';
 
 const serverSchema = z
   .strictObject({
@@ -25,39 +25,13 @@ const serverSchema = z
       }),
     tags: list(requiredText('A tag.', 256), 64, 'Tags that `serverTags` selects by.').default([]),
     weight: integer(
-      'Relative weight for `weightedRandom`. Set it for all servers of a pool or for none.',
+      'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
       0,
       100,
     ).optional(),
     keepHost: flag("Always sends the client's `Host` to this server.").default(false),
   })
   .meta({ description: 'A server.' });
-
-const checkSchema = z.strictObject({
-  port: integer('Port to check. Default: the port of the server.', 1, 65_535).optional(),
-  uri: text('Path and query to request.', 2048).optional(),
-  method: text('Request method.', 32).optional(),
-  headers: map(text('Value.', 8192), 64, 'Request headers.').default({}),
-  match: z
-    .strictObject({
-      statusCodes: list(
-        z.array(statusCode('A status code.')).length(2).meta({ description: 'First and last code of a range.' }),
-        64,
-        'Ranges of status codes that count as healthy.',
-      ).default([]),
-    })
-    .meta({ description: 'Conditions that a healthy response meets.' })
-    .optional(),
-});
-
-const healthCheckSchema = z.strictObject({
-  interval: durationField('Interval between checks.').default('60s'),
-  timeout: durationField('Timeout of a check.').default('3s'),
-  fails: integer('Consecutive failures after which a server is unhealthy.', 1, 1000).default(1),
-  passes: integer('Consecutive successes after which it is healthy again.', 1, 1000).default(1),
-  http: checkSchema.meta({ description: 'Checks with a plain request.' }).optional(),
-  ws: checkSchema.meta({ description: 'Checks with a WebSocket handshake.' }).optional(),
-});
 
 const mostBytes = 2_147_483_647;
 const usualSize = 32_768;
@@ -90,7 +64,8 @@ const webSocketPoolSchema = z
       'Hosts of websites whose pages may connect, besides the requested host itself. With `://` a pattern includes the scheme.',
     ).default([]),
     insecureSkipVerify: flag('Lets pages of all websites connect. Certificates are not affected.').default(false),
-    healthCheck: healthCheckSchema.meta({ description: 'Active health checks.', inactive: true }).optional(),
+    healthCheck: webSocketHealthCheckSchema.optional(),
+    ...commonPoolFields,
   })
   .meta({ description: 'A group of servers.' });
 
@@ -120,7 +95,7 @@ export const webSocketProxySchema = defineFilterSchema({
     return pools.map((pool, index): PoolUse => ({
       path: `pools[${index}]`,
       role: pool.filter === undefined ? 'main' : `candidate#${candidates++}`,
-      pool: asPool(pool),
+      pool: { ...asPool(pool), healthCheck: healthCheckOf(pool) },
       verifies: true,
     }));
   },
@@ -135,6 +110,7 @@ export const webSocketProxySchema = defineFilterSchema({
 function asPool(pool: WebSocketPool): Pool {
   const { servers, service: named, serviceRegistry: registry, serviceName: registered, loadBalance: balancing } = pool;
   return poolSchema.parse({
+    ...Object.fromEntries(Object.entries(pool).filter(([name]) => name in commonPoolFields)),
     servers: servers.map((server) => ({ ...server, url: asHttpUrl(server.url) })),
     service: named,
     serviceRegistry: registry,
@@ -145,6 +121,12 @@ function asPool(pool: WebSocketPool): Pool {
     // HTTP/2 has no Upgrade.
     protocol: 'http1',
   });
+}
+
+/** Without `http` and `ws`, the check is a handshake. */
+function healthCheckOf({ healthCheck: check }: WebSocketPool): Pool['healthCheck'] {
+  if (check === undefined) return undefined;
+  return anyHealthCheckSchema.parse((check.http ?? check.ws) === undefined ? { ...check, ws: {} } : check);
 }
 
 function asHttpUrl(url: string): string {

@@ -709,7 +709,7 @@ spec:
                                         x-kubernetes-list-type: atomic
                                       weight:
                                         type: integer
-                                        description: Relative weight for `weightedRandom`. Set it for all servers of a pool or for none.
+                                        description: Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.
                                         format: int32
                                         minimum: 0
                                         maximum: 100
@@ -776,14 +776,48 @@ spec:
                                         - roundRobin
                                         - random
                                         - weightedRandom
+                                        - weightedRoundRobin
+                                        - leastRequest
                                         - ipHash
                                         - headerHash
                                         - cookieHash
+                                        - consistentHash
                                       description: How a server is selected.
                                     headerHashKey:
                                       type: string
                                       maxLength: 1024
                                       description: Header to hash for `headerHash`.
+                                    hashKey:
+                                      maxItems: 16
+                                      type: array
+                                      items:
+                                        type: object
+                                        properties:
+                                          source:
+                                            type: string
+                                            enum:
+                                              - clientAddress
+                                              - header
+                                              - cookie
+                                              - query
+                                              - path
+                                              - uri
+                                              - host
+                                            description: Part of the request. `uri` is the path with the query.
+                                          name:
+                                            type: string
+                                            minLength: 1
+                                            maxLength: 256
+                                            description: Name of the header, cookie or query parameter.
+                                        required:
+                                          - source
+                                        x-kubernetes-preserve-unknown-fields: true
+                                      description: 'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.'
+                                      x-kubernetes-list-type: atomic
+                                    slowStart:
+                                      type: string
+                                      maxLength: 64
+                                      description: Time in which a new or recovered server grows from 10% to its full share.
                                     stickySession:
                                       type: object
                                       properties:
@@ -793,7 +827,7 @@ spec:
                                             - CookieConsistentHash
                                             - DurationBased
                                             - ApplicationBased
-                                          description: How clients are assigned to a server.
+                                          description: '`DurationBased` sets a cookie for every client, `ApplicationBased` only once the server sets `appCookieName`. `CookieConsistentHash` sets none and hashes `appCookieName`.'
                                         appCookieName:
                                           type: string
                                           maxLength: 1024
@@ -805,10 +839,69 @@ spec:
                                         lbCookieExpire:
                                           type: string
                                           maxLength: 64
-                                          description: Lifetime of the cookie that the gateway sets.
+                                          description: Lifetime of that cookie. `0s` means until the browser closes.
+                                        lbCookiePath:
+                                          type: string
+                                          maxLength: 1024
+                                          description: '`Path` of that cookie. Default: `/`.'
+                                        lbCookieDomain:
+                                          type: string
+                                          maxLength: 253
+                                          description: '`Domain` of that cookie. Default: only the requested host.'
+                                        lbCookieSameSite:
+                                          type: string
+                                          enum:
+                                            - Strict
+                                            - Lax
+                                            - None
+                                          description: '`SameSite` of that cookie.'
+                                        lbCookieSecure:
+                                          type: boolean
+                                          description: 'Marks that cookie `Secure`. Default: over HTTPS, and where browsers require it.'
+                                        lbCookieHttpOnly:
+                                          type: boolean
+                                          description: 'Hides that cookie from scripts. Default: true.'
+                                        lbCookieRefresh:
+                                          type: boolean
+                                          description: 'Renews that cookie with every response in `DurationBased` mode. Default: true.'
+                                        changeOnFailure:
+                                          type: boolean
+                                          description: 'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.'
+                                        rebalance:
+                                          type: boolean
+                                          description: 'Moves a fair share of the existing sessions to servers that join. Default: false.'
                                       required:
                                         - mode
                                       description: Keeps each client on the same server.
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    healthCheck:
+                                      type: object
+                                      properties:
+                                        interval:
+                                          type: string
+                                          maxLength: 64
+                                          description: Interval between checks.
+                                        timeout:
+                                          type: string
+                                          maxLength: 64
+                                          description: Timeout of a check.
+                                        fails:
+                                          type: integer
+                                          description: Consecutive failures after which a server is unhealthy.
+                                          format: int32
+                                          minimum: 1
+                                          maximum: 1000
+                                        passes:
+                                          type: integer
+                                          description: Consecutive successes after which it is healthy again.
+                                          format: int32
+                                          minimum: 1
+                                          maximum: 1000
+                                        path:
+                                          type: string
+                                          maxLength: 2048
+                                          description: Older name of `uri`.
+                                      description: Older place of the `healthCheck` of the pool, which takes precedence.
                                       x-kubernetes-preserve-unknown-fields: true
                                   description: Load balancing between the servers.
                                   x-kubernetes-preserve-unknown-fields: true
@@ -1021,7 +1114,7 @@ spec:
                                     uri:
                                       type: string
                                       maxLength: 2048
-                                      description: Path and query to request.
+                                      description: 'Path and query to request. Default: the path of the server URL.'
                                     path:
                                       type: string
                                       maxLength: 2048
@@ -1036,7 +1129,7 @@ spec:
                                       maxProperties: 64
                                       additionalProperties:
                                         type: string
-                                        maxLength: 4096
+                                        maxLength: 8192
                                         description: Value.
                                     body:
                                       type: string
@@ -1068,7 +1161,7 @@ spec:
                                               maximum: 599
                                             description: First and last code of a range.
                                             x-kubernetes-list-type: atomic
-                                          description: Ranges of status codes that count as healthy.
+                                          description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
                                           x-kubernetes-list-type: atomic
                                         headers:
                                           maxItems: 64
@@ -1115,8 +1208,65 @@ spec:
                                           x-kubernetes-preserve-unknown-fields: true
                                       description: Conditions that a healthy response meets.
                                       x-kubernetes-preserve-unknown-fields: true
+                                    grpc:
+                                      type: object
+                                      properties:
+                                        service:
+                                          type: string
+                                          maxLength: 1024
+                                          description: 'Service to ask about. Default: the whole server.'
+                                      description: Checks with the gRPC health protocol (`grpc.health.v1`).
+                                      x-kubernetes-preserve-unknown-fields: true
                                   description: Active health checks.
                                   x-kubernetes-preserve-unknown-fields: true
+                                outlierDetection:
+                                  type: object
+                                  properties:
+                                    consecutiveFailures:
+                                      type: integer
+                                      description: Failed requests in a row after which a server is ejected.
+                                      format: int32
+                                      minimum: 1
+                                      maximum: 10000
+                                    ejectionTime:
+                                      type: string
+                                      maxLength: 64
+                                      description: Length of the first ejection; each further one lasts this much longer.
+                                    maxEjectionTime:
+                                      type: string
+                                      maxLength: 64
+                                      description: Length at which ejections stop growing.
+                                    maxEjectionPercent:
+                                      type: integer
+                                      description: Share of the servers that may be ejected at once. One always may, but never the last one.
+                                      format: int32
+                                      minimum: 1
+                                      maximum: 100
+                                  description: Takes servers out of the pool for a while when their requests fail.
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxConcurrentRequests:
+                                  type: integer
+                                  description: Maximum requests in progress at this pool, per proxy. Further ones get 503.
+                                  format: int32
+                                  minimum: 1
+                                  maximum: 10000000
+                                connectTimeout:
+                                  type: string
+                                  maxLength: 64
+                                  description: Timeout for connecting to a server, including TLS. 0 or absent means 10s.
+                                idleTimeout:
+                                  type: string
+                                  maxLength: 64
+                                  description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.'
+                                serviceScheme:
+                                  type: string
+                                  enum:
+                                    - http
+                                    - https
+                                  description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
+                                tlsVerify:
+                                  type: boolean
+                                  description: 'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.'
                                 spanName:
                                   type: string
                                   maxLength: 1024

@@ -1,6 +1,6 @@
 // Cookies of a request.
 
-import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { HeaderList } from './headers.ts';
 
 /** Value of the first cookie of that name; `` without one. */
 export function cookieOf(headers: HeaderList, name: string): string {

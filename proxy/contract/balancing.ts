@@ -1,0 +1,74 @@
+// The parts of an upstream unit (units.ts) that decide which server gets a request. Durations are milliseconds.
+
+import { z } from 'zod';
+
+const positive = z.number().int().min(1);
+
+export const keySources = ['clientAddress', 'header', 'cookie', 'query', 'path', 'uri', 'host'] as const;
+
+/** `name` is empty for sources that have none, and in lower case for headers. */
+const keyPart = z.strictObject({ source: z.enum(keySources), name: z.string() });
+export type KeyPart = z.infer<typeof keyPart>;
+
+export const selectionContent = z.strictObject({
+  /** `moduloHash` is Easegress's FNV-1 of the key, modulo the number of servers. */
+  policy: z.enum(['weightedRoundRobin', 'leastRequest', 'moduloHash', 'consistentHash']),
+  key: z.array(keyPart),
+});
+
+export const stickyContent = z.strictObject({
+  /** What the cookie holds: the name of a server, a random key to hash, or a value of the application to hash. */
+  holds: z.enum(['server', 'key', 'application']),
+  cookie: z.string(),
+  /** A session only starts with a response that sets this cookie. Empty means with any response. */
+  startsWith: z.string(),
+  /** 0 means until the browser closes. */
+  lifetime: z.number().int().min(0),
+  /** Such as `; Path=/; HttpOnly`. */
+  attributes: z.string().regex(/^[ -~]*$/),
+  /** Absent means for HTTPS requests. */
+  secure: z.boolean().optional(),
+  refresh: z.boolean(),
+  changeOnFailure: z.boolean(),
+});
+export type StickyContent = z.infer<typeof stickyContent>;
+
+export const outliersContent = z.strictObject({
+  failures: positive,
+  baseMs: positive,
+  maxMs: positive,
+  maxPercent: positive,
+  /** Status codes that count as failures. Empty means 500 and above. */
+  codes: z.array(z.number().int()),
+});
+export type OutliersContent = z.infer<typeof outliersContent>;
+
+const textMatch = z.strictObject({ value: z.string(), regexp: z.boolean() });
+
+const probeContent = z.strictObject({
+  kind: z.enum(['http', 'websocket', 'grpc']),
+  /** Absent means the port of the server. */
+  port: positive.optional(),
+  /** Path and query; empty means the path of the server. For `grpc`, the name of the service. */
+  target: z.string(),
+  method: z.string(),
+  headers: z.record(z.string(), z.string().meta({ secret: true })),
+  body: z.string(),
+  /** Inclusive ranges. */
+  statuses: z.array(z.array(z.number().int()).length(2)),
+  matchHeaders: z.array(z.strictObject({ name: z.string(), ...textMatch.shape })),
+  matchBody: textMatch.optional(),
+});
+export type ProbeContent = z.infer<typeof probeContent>;
+
+export const healthContent = z.strictObject({
+  interval: positive,
+  timeout: positive,
+  fails: positive,
+  passes: positive,
+  /** A check passes if all of them do. */
+  probes: z.array(probeContent),
+});
+export type HealthContent = z.infer<typeof healthContent>;
+
+export const shortestCheckIntervalMs = 100;

@@ -1,0 +1,166 @@
+// The main thread's view of pools with health checks, outlier detection or a concurrency limit. It runs the checks, passes
+// verdicts and ejections on to all data threads, and is the source of their log lines, metrics and live states.
+
+import type { LiveChange, WireUnit } from '#proxy/contract/messages.ts';
+import type { UpstreamContent } from '#proxy/contract/units.ts';
+import { isRejection, readUnit } from '#proxy/data-plane/unit-door.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { labelOf } from '#proxy/records/series-names.ts';
+import type { SharedArena } from '#proxy/threads/shared-arena.ts';
+import type { Ejection, ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
+import { Concurrency } from '#proxy/upstream/concurrency.ts';
+import { HealthChecker } from '#proxy/upstream/health-checker.ts';
+import type { UpstreamKit } from '#proxy/upstream/kit.ts';
+
+interface MonitorKit {
+  readonly log: Log;
+  readonly upstream: UpstreamKit;
+  readonly arena: SharedArena;
+  readonly unit: (name: string) => WireUnit | undefined;
+  readonly resolved: () => ResolvedNames;
+  readonly post: (news: ServerNews) => void;
+}
+
+export interface MonitoredPool {
+  readonly name: string;
+  /** Name in logs and metrics. */
+  readonly label: string;
+  content: UpstreamContent;
+  checker: HealthChecker | null;
+  concurrency: Concurrency | null;
+  /** By endpoint. */
+  readonly ejected: Map<string, { readonly until: number; readonly reason: string }>;
+  ejections: number;
+}
+
+export class PoolMonitor implements Disposable {
+  private readonly kit: MonitorKit;
+  private readonly pools = new Map<string, MonitoredPool>();
+  private disposed = false;
+
+  constructor(kit: MonitorKit) {
+    this.kit = kit;
+  }
+
+  all(): MonitoredPool[] {
+    for (const pool of this.pools.values()) this.expire(pool);
+    return [...this.pools.values()];
+  }
+
+  /** Follows the units that have been put into use. */
+  apply({ upserts, removes }: LiveChange): void {
+    if (this.disposed) return;
+    for (const name of removes) this.remove(name);
+    for (const wire of upserts) {
+      const unit = isMonitored(wire) ? readUnit(wire) : null;
+      if (unit === null || isRejection(unit) || unit.kind !== 'upstream') this.remove(wire.name);
+      else this.set(unit.name, unit.content);
+    }
+    if (this.pools.size === 0) return;
+    const changed = new Set([...removes, ...upserts.map(({ name }) => name)]);
+    this.updateChecks(({ name, content }) => changed.has(name) || changed.has(content.endpoints ?? ''));
+  }
+
+  namesResolved(names: ResolvedNames): void {
+    this.updateChecks(({ content }) => content.servers.some(({ host }) => Object.hasOwn(names, host)));
+  }
+
+  /** Several threads may report the same ejection. */
+  ejected(upstream: string, ejection: Ejection): void {
+    const pool = this.pools.get(upstream);
+    if (pool === undefined) return;
+    const { endpoint, ms, reason } = ejection;
+    this.expire(pool);
+    if (pool.ejected.has(endpoint)) return;
+    pool.ejected.set(endpoint, { until: this.kit.upstream.now() + ms, reason });
+    pool.ejections++;
+    this.kit.post({ upstream, ejection });
+    this.kit.log.warn({ upstream: pool.label, endpoint, reason, durationMs: ms }, 'server is ejected');
+  }
+
+  /** For a data thread that starts. */
+  verdicts(): ServerNews[] {
+    return this.all().filter(hasUnhealthy).map(verdictOf);
+  }
+
+  threadLost(thread: number): void {
+    for (const { concurrency } of this.pools.values()) concurrency?.releaseAll(thread);
+  }
+
+  [Symbol.dispose](): void {
+    this.disposed = true;
+    for (const { checker } of this.pools.values()) checker?.[Symbol.dispose]();
+    this.pools.clear();
+  }
+
+  private set(name: string, content: UpstreamContent): void {
+    const label = labelOf({ kind: 'upstream', name });
+    const pool: MonitoredPool = this.pools.get(name) ?? {
+      name,
+      label,
+      content,
+      checker: null,
+      concurrency: null,
+      ejected: new Map(),
+      ejections: 0,
+    };
+    this.pools.set(name, pool);
+    pool.content = content;
+    pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, this.kit.arena);
+    if (content.outliers === undefined) pool.ejected.clear();
+    if (content.health === undefined) this.stopChecks(pool);
+  }
+
+  private remove(name: string): void {
+    const pool = this.pools.get(name);
+    if (pool !== undefined) this.stopChecks(pool);
+    this.pools.delete(name);
+  }
+
+  private stopChecks(pool: MonitoredPool): void {
+    if (hasUnhealthy(pool)) this.kit.post({ upstream: pool.name, unhealthy: [] });
+    pool.checker?.[Symbol.dispose]();
+    pool.checker = null;
+  }
+
+  private updateChecks(affected: (pool: MonitoredPool) => boolean): void {
+    const { kit } = this;
+    let resolved: ResolvedNames | undefined;
+    for (const pool of this.pools.values()) {
+      const { health, endpoints } = pool.content;
+      if (health === undefined || !affected(pool)) continue;
+      const wire = endpoints === null ? undefined : kit.unit(endpoints);
+      const unit = wire === undefined ? null : readUnit(wire);
+      const addresses = unit === null || isRejection(unit) || unit.kind !== 'endpoints' ? null : unit.content;
+      pool.checker ??= new HealthChecker(kit.upstream, (endpoint, reason) => this.judged(pool, endpoint, reason));
+      const before = pool.checker.unhealthy.size;
+      pool.checker.update({ ...pool.content, health }, addresses, (resolved ??= kit.resolved()));
+      if (pool.checker.unhealthy.size !== before) kit.post(verdictOf(pool));
+    }
+  }
+
+  private judged(pool: MonitoredPool, endpoint: string, reason: string | null): void {
+    const { log, post } = this.kit;
+    post(verdictOf(pool));
+    if (reason === null) log.info({ upstream: pool.label, endpoint }, 'server is healthy again');
+    else log.warn({ upstream: pool.label, endpoint, reason }, 'server is unhealthy');
+  }
+
+  private expire({ ejected }: MonitoredPool): void {
+    for (const [endpoint, { until }] of ejected) if (until <= this.kit.upstream.now()) ejected.delete(endpoint);
+  }
+}
+
+/** Looks at the raw content, so that other upstreams are not parsed. */
+function isMonitored({ kind, content }: WireUnit): boolean {
+  if (kind !== 'upstream' || typeof content !== 'object' || content === null) return false;
+  return 'health' in content || 'outliers' in content || 'maxConcurrent' in content;
+}
+
+function hasUnhealthy({ checker }: MonitoredPool): boolean {
+  return checker !== null && checker.unhealthy.size > 0;
+}
+
+function verdictOf({ name, checker }: MonitoredPool): ServerNews {
+  return { upstream: name, unhealthy: [...(checker?.unhealthy.keys() ?? [])] };
+}
