@@ -2,7 +2,9 @@
 
 import { z } from 'zod';
 import { list, requiredText, text } from '#proxy/primitives/fields.ts';
+import { sourced } from '#proxy/primitives/sourced-text.ts';
 import { headerName } from './header-schema.ts';
+import { mtlsSchema } from './mtls-schema.ts';
 
 const broker = requiredText('Address of a broker, as `host:port`.', 260)
   .refine((address) => /^(?:\[[\da-f:.]+\]|[^\s:/[\]]+):\d{1,5}$/i.test(address), {
@@ -10,7 +12,22 @@ const broker = requiredText('Address of a broker, as `host:port`.', 260)
   })
   .meta({ server: true });
 
-export const kafkaBackend = list(broker, 64, 'Brokers to begin with. They name the others.').min(1);
+export const kafkaBackend = list(broker, 64, 'Bootstrap brokers.').min(1);
+
+export const kafkaTls = mtlsSchema.meta({
+  description: "Connects to the brokers with TLS. `{}` verifies their certificates with the system's CAs.",
+  protects: true,
+});
+
+export const kafkaSasl = z
+  .strictObject({
+    mechanism: z
+      .enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])
+      .meta({ description: 'SASL mechanism. `PLAIN` sends the password itself, so use it with `tls`.' }),
+    username: sourced(requiredText('User name or API key.'), { secrets: true }),
+    password: sourced(requiredText('Password or API secret.', 4096).meta({ secret: true })),
+  })
+  .meta({ description: 'Authenticates to the brokers.' });
 
 /** `what` is `topic` or `key`. */
 export function kafkaChoice(what: string) {
@@ -18,7 +35,7 @@ export function kafkaChoice(what: string) {
     .strictObject({
       default: text(`The ${what} for requests without such a header.`).optional(),
       dynamic: z
-        .strictObject({ header: headerName(`Request header that states the ${what}.`) })
+        .strictObject({ header: headerName(`Request header that contains the ${what}.`) })
         .meta({ description: `Takes the ${what} from the request.` })
         .optional(),
     })

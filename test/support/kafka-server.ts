@@ -9,10 +9,13 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Consumer, type Message } from '@platformatic/kafka';
 import { reservePort } from './ports.ts';
+import { testAuthority, type TestAuthority } from './tls.ts';
 
 export interface KafkaServer extends AsyncDisposable {
   /** `host:port` */
   readonly address: string;
+  /** Listeners with a certificate for `localhost`: one for user `ada` with password `lovelace`, one for client certificates. */
+  readonly secure: { readonly sasl: number; readonly mutual: number; readonly authority: TestAuthority };
   /** `count` different messages of a topic, in any order. Some arrive twice when a producer has to try again. */
   read(topic: string, count: number): Promise<Message[]>;
   /** Answers nobody until `resume`. */
@@ -36,6 +39,9 @@ export async function startKafka(jars: string): Promise<KafkaServer> {
   const data = mkdtempSync(path.join(tmpdir(), 'kafka-'));
   const [port, controller] = [await reservePort(), await reservePort()];
   const address = `127.0.0.1:${port}`;
+  const secure = { sasl: await reservePort(), mutual: await reservePort(), authority: testAuthority('kafka') };
+  const listeners = (host: string): string =>
+    `PLAINTEXT://${address},SASL_SSL://${host}:${secure.sasl},SSL://${host}:${secure.mutual}`;
   const properties = path.join(data, 'server.properties');
   writeFileSync(
     properties,
@@ -43,8 +49,9 @@ export async function startKafka(jars: string): Promise<KafkaServer> {
       'process.roles=broker,controller',
       'node.id=1',
       `controller.quorum.voters=1@127.0.0.1:${controller}`,
-      `listeners=PLAINTEXT://${address},CONTROLLER://127.0.0.1:${controller}`,
-      `advertised.listeners=PLAINTEXT://${address}`,
+      `listeners=${listeners('127.0.0.1')},CONTROLLER://127.0.0.1:${controller}`,
+      `advertised.listeners=${listeners('localhost')}`,
+      ...securityProperties(secure.authority),
       'controller.listener.names=CONTROLLER',
       `log.dirs=${data}/logs`,
       'num.partitions=3',
@@ -57,9 +64,14 @@ export async function startKafka(jars: string): Promise<KafkaServer> {
   const java = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', `${jars}/*`];
   const id = randomBytes(16).toString('base64url');
   const quiet = '-Dorg.slf4j.simpleLogger.defaultLogLevel=error';
-  execFileSync('java', [...java, quiet, 'kafka.tools.StorageTool', 'format', '-t', id, '-c', properties], {
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
+  const users = [256, 512].flatMap((bits) => ['--add-scram', `SCRAM-SHA-${bits}=[name=ada,password=lovelace]`]);
+  execFileSync(
+    'java',
+    [...java, quiet, 'kafka.tools.StorageTool', 'format', `--cluster-id=${id}`, '-c', properties, ...users],
+    {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    },
+  );
   const server = spawn('java', [...java, 'kafka.Kafka', properties], { stdio: ['ignore', 'ignore', 'pipe'] });
   const ended = once(server, 'exit');
   let log = '';
@@ -69,6 +81,7 @@ export async function startKafka(jars: string): Promise<KafkaServer> {
 
   return {
     address,
+    secure,
     async read(topic, count) {
       const consumer = new Consumer({
         clientId: 'test',
@@ -93,4 +106,23 @@ export async function startKafka(jars: string): Promise<KafkaServer> {
       rmSync(data, { recursive: true, force: true });
     },
   };
+}
+
+function securityProperties(authority: TestAuthority): string[] {
+  const { certificate, key } = authority.server('localhost');
+  const login = (mechanism: string, module: string): string =>
+    `listener.name.sasl_ssl.${mechanism}.sasl.jaas.config=org.apache.kafka.common.security.${module};`;
+  return [
+    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL,SSL:SSL',
+    'ssl.keystore.type=PEM',
+    `ssl.keystore.key=${key}`,
+    `ssl.keystore.certificate.chain=${certificate}`,
+    'ssl.truststore.type=PEM',
+    `ssl.truststore.certificates=${authority.ca}`,
+    'listener.name.ssl.ssl.client.auth=required',
+    'sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
+    login('plain', 'plain.PlainLoginModule required user_ada="lovelace"'),
+    login('scram-sha-256', 'scram.ScramLoginModule required'),
+    login('scram-sha-512', 'scram.ScramLoginModule required'),
+  ].map((line) => line.replaceAll('\n', ' '));
 }

@@ -75,6 +75,47 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     expect(warnings).toEqual([expect.stringMatching(/large/i)]);
   }, 60_000);
 
+  const base64 = (pem: string): string => Buffer.from(pem).toString('base64');
+  const sasl = { mechanism: 'PLAIN', username: 'ada', password: { valueFrom: { file: 'password' } } };
+  const trusting = () => ({ rootCertBase64: base64(broker.secure.authority.ca) });
+
+  /** The status, then the warnings. */
+  async function sendSecurely(changes: object, outbound?: Outbound): Promise<string> {
+    const own = new RealTimeKit(kafka);
+    const reasons: string[] = [];
+    own.warn = (fields) => reasons.push(String(fields['reason']));
+    own.values['File/password'] = 'lovelace\n';
+    if (outbound !== undefined) own.outbound = outbound;
+    const backend = [`localhost:${broker.secure.sasl}`];
+    const spec = { backend, topic: { default: 'secure' }, sync: true, tls: trusting(), sasl, ...changes };
+    const run = send(await FilterBench.prepared(kafka, spec, own), JSON.stringify(changes));
+    await expect.poll(() => run.end, { timeout: 30_000 }).not.toBeNull();
+    return [run.response?.status, ...reasons].join(' ');
+  }
+
+  it('gets messages over TLS, with each SASL mechanism or a client certificate', async () => {
+    for (const mechanism of ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])
+      expect(await sendSecurely({ sasl: { ...sasl, mechanism } })).toBe('200');
+    const { certificate, key } = broker.secure.authority.client('ada');
+    const tls = { ...trusting(), certBase64: base64(certificate), keyBase64: base64(key), serverName: 'localhost' };
+    expect(await sendSecurely({ backend: [`127.0.0.1:${broker.secure.mutual}`], tls, sasl: undefined })).toBe('200');
+    expect(await broker.read('secure', 4)).toHaveLength(4);
+  }, 120_000);
+
+  it('gets nothing with wrong security settings, and the log has the reason', async () => {
+    const outcomes = await Promise.all([
+      sendSecurely({ sasl: { ...sasl, password: 'wrong' } }),
+      sendSecurely({ tls: {} }),
+      sendSecurely({ tls: { ...trusting(), serverName: 'other.test' } }),
+      sendSecurely({ tls: undefined }),
+      sendSecurely({ sasl: undefined }),
+      sendSecurely({}, new Outbound(clusterConnectPolicy())),
+    ]);
+    const reasons = ['Authentication failed', 'certificate', 'other.test', 'TLS', 'sasl', 'forbidden address'];
+    expect(outcomes).toEqual(reasons.map((text) => expect.stringMatching(new RegExp(`^500 .*${text}`, 'i'))));
+    await expect(sendSecurely({ tls: { rootCertBase64: base64('DER') } })).rejects.toThrow('not in PEM format');
+  }, 60_000);
+
   it('that falls silent costs a client no more than some seconds', async () => {
     const bench = await FilterBench.prepared(
       kafka,

@@ -8,6 +8,7 @@ import { withRequestBody } from '#proxy/pipeline/later.ts';
 import { Batches, type Message } from './batches.ts';
 import { openSender } from './producer.ts';
 import { kafkaSchema } from './schema.ts';
+import { securityOf } from './security.ts';
 import { isTopic } from './topic.ts';
 
 const failure = JSON.stringify({ err: 'the message was not sent', code: 500 });
@@ -18,15 +19,15 @@ export const kafka = defineFilter({
     const topicOf = choice(spec.topic);
     const keyOf = choice(spec.key ?? {});
     const trouble = scope.trouble(`kafka://${spec.backend.join(',')}`);
-    const sender = await openSender(spec.backend, scope);
+    const sender = await openSender(spec.backend, scope, securityOf(spec, scope));
     const batches = new Batches({
       send: (topic, messages) => sender.send(topic, messages),
       timer: (ms, fn) => scope.timer(ms, fn),
       now: () => scope.now(),
     });
-    const noTopic = rejection(scope, 400, 'the request does not state a valid topic');
+    const noTopic = rejection(scope, 400, 'the request has no valid topic');
     const nothing = rejection(scope, 500, 'there is no request to send in this namespace');
-    const full = rejection(scope, 503, 'too many messages wait for the brokers');
+    const full = rejection(scope, 503, 'the queue of unsent messages is full');
 
     function note(error: Error | null): void {
       scope.count(error === null ? 'sent' : 'lost');
@@ -76,7 +77,7 @@ export const kafka = defineFilter({
       },
       dispose() {
         batches[Symbol.dispose]();
-        // Which gives the last messages their time.
+        // Leaves time to send the last messages.
         scope.timer(closeMs, () => sender[Symbol.dispose]());
       },
     };

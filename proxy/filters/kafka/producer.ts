@@ -1,23 +1,34 @@
-// Sends batches to the brokers. The only door to `@platformatic/kafka`, which is loaded when the first filter needs it.
+// Sends batches to the brokers with `@platformatic/kafka`, which is loaded on first use.
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Connection, Producer } from '@platformatic/kafka';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Message } from './batches.ts';
+import type { Security } from './security.ts';
 
 const longestSendMs = 10_000;
 const patienceMs = 3000;
-/** Of the knowledge which broker has which partition. It is also renewed when a broker says that it has changed. */
+/** Maximum age of partition metadata. It is also refreshed when a broker reports a change. */
 const metadataMs = 60_000;
 
 export interface Sender extends Disposable {
   send(topic: string, messages: readonly Message[]): Promise<void>;
 }
 
-export async function openSender(brokers: readonly string[], scope: FilterScope): Promise<Sender> {
+export async function openSender(
+  brokers: readonly string[],
+  scope: FilterScope,
+  { tls, sasl }: Security = {},
+): Promise<Sender> {
+  const { outbound } = scope;
+  const targetOf = async (host: string, port: number): Promise<string> => {
+    outbound.checkHost(host);
+    // TLS needs the name, and its options take our resolver.
+    return tls === undefined ? await addressOf(host, port, outbound) : host;
+  };
   const library = await import('@platformatic/kafka');
-  // Why the latest connection failed. The library tries again, for longer than anybody waits.
+  // Why the latest connection failed. The library retries beyond our timeout.
   let fault = '';
   const open = (): Producer => {
     const producer = new library.Producer({
@@ -26,15 +37,17 @@ export async function openSender(brokers: readonly string[], scope: FilterScope)
       connectTimeout: 2 * patienceMs,
       requestTimeout: patienceMs,
       timeout: patienceMs,
-      // A broker that makes a topic says for a while that there is none.
+      // A broker reports a topic as unknown while it creates it.
       retries: 6,
       retryDelay: (_client, _operation, attempt) => 50 * 2 ** attempt,
       metadataMaxAge: metadataMs,
       // Brokers decide whether they allow it.
       autocreateTopics: true,
+      ...(tls === undefined ? {} : { tls: { ...tls, lookup: outbound.lookup } }),
+      ...(sasl === undefined ? {} : { sasl }),
     });
     producer.connections.on('connecting', ({ connection }) =>
-      restrict(connection, scope, (reason) => (fault = reason)),
+      restrict(connection, targetOf, (reason) => (fault = reason)),
     );
     return producer;
   };
@@ -46,10 +59,10 @@ export async function openSender(brokers: readonly string[], scope: FilterScope)
       const used = producer;
       const { promise: late, reject } = Promise.withResolvers<never>();
       const cancel = scope.timer(longestSendMs, () => {
-        // Whatever it holds goes with it.
+        // Replacing the producer discards its queued messages.
         if (producer === used) producer = open();
         close(used);
-        reject(new Error(`no answer within ${longestSendMs / 1000} s${fault === '' ? '' : `: ${fault}`}`));
+        reject(new Error(`no response within ${longestSendMs / 1000} s${fault === '' ? '' : `: ${fault}`}`));
       });
       try {
         const sent = used.send({
@@ -67,16 +80,21 @@ export async function openSender(brokers: readonly string[], scope: FilterScope)
 }
 
 /**
- * The library has no way to say which addresses may be connected to, and brokers name others by themselves. So the host is
- * replaced with an address that is allowed and answers.
+ * Applies the connect policy, also to brokers that other brokers advertise. The library has no option for that.
  */
-function restrict(connection: Connection, { outbound }: FilterScope, tell: (fault: string) => void): void {
+function restrict(
+  connection: Connection,
+  targetOf: (host: string, port: number) => Promise<string>,
+  tell: (fault: string) => void,
+): void {
   const original = connection.connect.bind(connection) as (host: string, port: number, done: Done) => void;
   const restricted = (host: string, port: number, done: Done): void => {
-    addressOf(host, port, outbound).then(
+    targetOf(host, port).then(
       (address) => {
-        tell('');
-        original(address, port, done);
+        original(address, port, (error) => {
+          tell(error === null ? '' : reasonOf(error));
+          done(error);
+        });
       },
       (error: unknown) => {
         tell(reasonOf(error));
@@ -92,7 +110,6 @@ function restrict(connection: Connection, { outbound }: FilterScope, tell: (faul
 type Done = (error: Error | null) => void;
 
 async function addressOf(host: string, port: number, outbound: FilterScope['outbound']): Promise<string> {
-  outbound.checkHost(host);
   const socket = connect({ host, port, lookup: outbound.lookup });
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(patienceMs) });
@@ -102,13 +119,21 @@ async function addressOf(host: string, port: number, outbound: FilterScope['outb
   }
 }
 
-/** The library wraps what has gone wrong several times. */
+/** The library nests the original error several levels deep. */
 function reasonOf(error: unknown): string {
   let inner = error;
   for (;;) {
     const { errors, cause } = inner as { readonly errors?: readonly unknown[]; readonly cause?: unknown };
     const next = errors?.at(-1) ?? cause;
-    if (!(next instanceof Error)) return inner instanceof Error ? inner.message : String(inner);
+    if (!(next instanceof Error)) return inner instanceof Error ? withRemedy(inner.message) : String(inner);
     inner = next;
   }
+}
+
+function withRemedy(reason: string): string {
+  if (reason === 'Connection closed')
+    return 'the broker closed the connection; check whether it requires `tls` or `sasl`';
+  if (reason.startsWith('SASL authentication failed'))
+    return 'SASL authentication failed; check the mechanism, user name and password in `sasl`';
+  return reason.replace(/if the root CA is installed locally.*/, 'set `tls.rootCertBase64` to the CA of the brokers');
 }

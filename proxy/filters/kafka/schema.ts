@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { flag } from '#proxy/primitives/fields.ts';
-import { kafkaBackend, kafkaChoice } from '../kafka-schema.ts';
+import { kafkaBackend, kafkaChoice, kafkaSasl, kafkaTls } from '../kafka-schema.ts';
+import { checkMtls } from '../mtls-schema.ts';
 import { isTopic } from './topic.ts';
 
 const spec = z.strictObject({
@@ -11,7 +12,11 @@ const spec = z.strictObject({
   topic: kafkaChoice('topic'),
   key: kafkaChoice('key').optional(),
   sync: flag('Responds when a broker has the message: 200, or 500 if that fails.').default(false),
+  tls: kafkaTls.optional(),
+  sasl: kafkaSasl.optional(),
 });
+
+export type KafkaSpec = z.infer<typeof spec>;
 
 export const kafkaSchema = defineFilterSchema({
   kind: 'Kafka',
@@ -23,10 +28,17 @@ export const kafkaSchema = defineFilterSchema({
   since: '0.1.0',
   inactive: [],
   events: ['sent', 'lost'],
-  check({ topic }) {
+  check({ topic, tls }) {
+    const [incomplete] = checkMtls(tls);
+    if (incomplete !== undefined) return [['tls', incomplete[1]]];
     const { default: fixed = '', dynamic } = topic;
-    if (fixed === '' && dynamic === undefined) return [['topic', 'it is empty; set `default`, `dynamic` or both']];
+    if (fixed === '' && dynamic === undefined) return [['topic', '`topic` is empty; set `default`, `dynamic` or both']];
     if (fixed === '' || isTopic(fixed)) return [];
-    return [['topic.default', 'topics have up to 249 letters, digits, dots, underscores and hyphens']];
+    return [
+      [
+        'topic.default',
+        `${JSON.stringify(fixed.slice(0, 80))} is not a valid topic; use up to 249 letters, digits, dots, underscores and hyphens`,
+      ],
+    ];
   },
 });
