@@ -56,12 +56,16 @@ export class LoginBrowser {
     if (cookie !== '') headers.append('Cookie', cookie);
     const run = this.bench?.send(url.replace(site, ''), { headers, ...request }) as FilterRun;
     await expect.poll(() => run.end).not.toBeNull();
-    for (const set of run.response?.headers.getAll('set-cookie') ?? []) {
+    if (run.response !== null) this.store(run.response.headers);
+    return run;
+  }
+
+  store(headers: HeaderList): void {
+    for (const set of headers.getAll('set-cookie')) {
       const [, name = '', value = ''] = /^([^=]+)=([^;]*)/.exec(set) ?? [];
       if (set.includes('Max-Age=0')) this.cookies.delete(name);
       else this.cookies.set(name, value);
     }
-    return run;
   }
 
   /** Until the provider is known. */

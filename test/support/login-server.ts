@@ -14,6 +14,7 @@ const audience = 'urn:orders';
 const shop = {
   client_id: 'shop',
   client_secret: 'the secret of shop',
+  grant_types: ['authorization_code', 'refresh_token'],
   redirect_uris: ['https://shop.test/callback', 'https://shop.test/other'],
 };
 
@@ -30,6 +31,8 @@ export class LoginServer implements AsyncDisposable {
   /** Paths that were asked for. */
   readonly asked: string[] = [];
   readonly issuer: string;
+  /** Each can be used once. */
+  issuesRefreshTokens = false;
   private readonly server: ReturnType<typeof createServer>;
   private answer: RequestListener = () => {};
 
@@ -68,7 +71,18 @@ export class LoginServer implements AsyncDisposable {
         },
         shop,
       ],
-      ttl: { ClientCredentials: 600, AccessToken: 600, IdToken: 600, Interaction: 600, Session: 600, Grant: 600 },
+      ttl: {
+        ClientCredentials: 600,
+        AccessToken: 600,
+        IdToken: 600,
+        Interaction: 600,
+        Session: 600,
+        Grant: 3600,
+        RefreshToken: 3600,
+      },
+      issueRefreshToken: () => this.issuesRefreshTokens,
+      rotateRefreshToken: true,
+      expiresWithSession: () => false,
       pkce: { required: () => true },
       conformIdTokenClaims: false,
       claims: { openid: ['sub'], profile: ['name'] },

@@ -10,6 +10,7 @@ import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { LoginRefused, openProvider } from './provider.ts';
+import { Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
 import { type Login, type Session, SessionCookies } from './session-cookies.ts';
 
@@ -21,16 +22,36 @@ export const oidcAdaptor = defineFilter({
   async create(spec, scope) {
     const redirect = new URL(spec.redirectURI);
     const secret = scope.value(spec.clientSecret);
-    const { cookieName: name, sessionDuration: _, clientSecret: __, ...trusted } = spec;
+    const { cookieName: name, sessionDuration: _, clientSecret: __, logoutPath, ...trusted } = spec;
     const owner = canonicalJson(['OIDCAdaptor', scope.id, trusted]);
     const cookies = new SessionCookies({ name, secret, owner, redirect });
     const trouble = scope.trouble(spec.discovery ?? spec.tokenEndpoint ?? '');
     const provider = await openProvider(spec, secret, scope);
+    const refreshes = new Refreshes(async (former) => {
+      try {
+        const session = await provider.refresh(former);
+        scope.count('refreshed');
+        return { session, cookies: cookies.keep(session) };
+      } catch (error) {
+        scope.count('refresh_failed');
+        if (error instanceof LoginRefused) return 'refused';
+        trouble(error);
+        return 'unavailable';
+      }
+    });
 
     const nothing = rejection(scope, 401, 'there is no request to check in this namespace');
-    const noPage = rejection(scope, 401, 'there is no session, and the client is no person who could log in');
-    const unavailable = rejection(scope, 503, 'the provider does not answer as it should');
-    const unknown = rejection(scope, 403, 'this browser has not begun that login within the last 10 minutes');
+    const noPage = rejection(
+      scope,
+      401,
+      'there is no session, and only page navigations are redirected to the login page',
+    );
+    const unavailable = rejection(scope, 503, 'the identity provider is unavailable or sent an invalid response');
+    const unknown = rejection(
+      scope,
+      403,
+      'the login cookie is missing or older than 10 minutes; logins must start on the scheme and host of `redirectURI`',
+    );
 
     function refuse(ctx: RequestContext, error: typeof nothing): string {
       const headers = HeaderList.of(['Cache-Control', 'no-store']);
@@ -39,15 +60,15 @@ export const oidcAdaptor = defineFilter({
       return 'oidcFiltered';
     }
 
-    function send(ctx: RequestContext, location: string, setCookies: readonly string[]): string {
-      const headers = HeaderList.of(['Location', location], ['Cache-Control', 'no-store']);
-      for (const cookie of setCookies) headers.append('Set-Cookie', cookie);
+    function send(ctx: RequestContext, location: string, values: readonly string[]): string {
+      const headers = HeaderList.of(['Location', location]);
+      setCookies(headers, values);
       answerWith(ctx, 302, '', headers);
       return 'oidcFiltered';
     }
 
     function logIn(ctx: RequestContext, request: PipelineRequest): string {
-      if (!isPerson(request)) return refuse(ctx, noPage);
+      if (!isNavigation(request)) return refuse(ctx, noPage);
       const [state, nonce, verifier] = [randomText(), randomText(), randomText()];
       const page = provider.loginPage({ state, nonce, verifier }, sha256(verifier).toString('base64url'));
       if (page === null) return refuse(ctx, unavailable);
@@ -67,6 +88,26 @@ export const oidcAdaptor = defineFilter({
       return send(ctx, redirect.origin + login.target, [...kept, cookies.end(login)]);
     }
 
+    function logOut(ctx: RequestContext, session: Session | null): string {
+      const page = provider.logoutPage(session?.idToken ?? '');
+      if (page !== null) return send(ctx, page, cookies.clear());
+      // A redirect to the site would log the user in again.
+      const headers = HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']);
+      setCookies(headers, cookies.clear());
+      answerWith(ctx, 200, 'You are logged out.\n', headers);
+      return 'oidcFiltered';
+    }
+
+    async function refresh(ctx: RequestContext, request: PipelineRequest, session: Session): Promise<string> {
+      const outcome = await refreshes.of(session);
+      if (typeof outcome === 'object') {
+        ctx.onResponse(({ headers }) => setCookies(headers, outcome.cookies));
+        return pass(request, outcome.session);
+      }
+      if (Date.now() < session.until) return pass(request, session);
+      return outcome === 'refused' ? logIn(ctx, request) : refuse(ctx, unavailable);
+    }
+
     function pass(request: PipelineRequest, { accessToken, idToken, userInfo }: Session): string {
       const { headers } = request;
       cookies.remove(headers);
@@ -83,8 +124,14 @@ export const oidcAdaptor = defineFilter({
         const { request } = ctx;
         if (request === null) return refuse(ctx, nothing);
         const session = cookies.session(request.headers);
-        const answer = rawPathOf(request.target) === redirect.pathname ? answerIn(request.target) : null;
-        if (answer === null) return session === null ? logIn(ctx, request) : pass(request, session);
+        const path = rawPathOf(request.target);
+        if (path === logoutPath) return logOut(ctx, session);
+        const answer = path === redirect.pathname ? answerIn(request.target) : null;
+        if (answer === null) {
+          if (session === null) return logIn(ctx, request);
+          const isDue = session.refresh !== undefined && Date.now() >= session.refresh.at;
+          return isDue ? refresh(ctx, request, session) : pass(request, session);
+        }
 
         const state = answer.get('state') ?? '';
         const login = cookies.login(request.headers, state);
@@ -92,18 +139,24 @@ export const oidcAdaptor = defineFilter({
         if (login === null) return session === null ? refuse(ctx, unknown) : send(ctx, `${redirect.origin}/`, []);
         const error = answer.get('error');
         if (error === null) return comeBack(ctx, rawQueryOf(request.target), login);
-        return refuse(ctx, rejection(scope, 403, `the provider refuses the login: ${error.slice(0, 100)}`));
+        return refuse(ctx, rejection(scope, 403, `the provider refused the login: ${error.slice(0, 100)}`));
       },
     };
   },
 });
+
+/** No cache may store a response with a session. */
+function setCookies(headers: HeaderList, values: readonly string[]): void {
+  headers.set('Cache-Control', 'no-store');
+  for (const value of values) headers.append('Set-Cookie', value);
+}
 
 function randomText(): string {
   return randomBytes(32).toString('base64url');
 }
 
 /** Scripts and images cannot follow a redirect to a login page. Old browsers and other programs do not say what they load. */
-function isPerson({ headers }: PipelineRequest): boolean {
+function isNavigation({ headers }: PipelineRequest): boolean {
   return (headers.get('sec-fetch-mode') ?? 'navigate') === 'navigate';
 }
 
@@ -115,7 +168,7 @@ function targetOf({ method, target }: PipelineRequest): string {
   return path.length <= longestTarget ? path : '/';
 }
 
-/** What the provider has sent along with a person; null when the request is for a page. */
+/** The authorization response in the query; null if there is none. */
 function answerIn(target: string): URLSearchParams | null {
   const query = new URLSearchParams(rawQueryOf(target));
   return query.has('state') && (query.has('code') || query.has('error')) ? query : null;

@@ -1,4 +1,4 @@
-// The provider that people log in at. The only door to `openid-client`, which is loaded when the first filter needs it.
+// Talks to the identity provider with `openid-client`, which is loaded on first use.
 
 import type * as Client from 'openid-client';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
@@ -6,28 +6,36 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import type { OidcSpec } from './schema.ts';
 import type { Login, Session } from './session-cookies.ts';
 
-/** Providers change what they publish once in years. */
-const refreshMs = 600_000;
+/** How often the discovery document is fetched. */
+const discoveryMs = 600_000;
 const patienceMs = 5000;
-/** Logins at a time. */
+/** How long after a login tokens are refreshed, without `sessionDuration`. */
+const refreshableMs = 7 * 86_400_000;
+/** So that a token does not expire on its way to the server. */
+const refreshAheadMs = 30_000;
+/** Concurrent token requests. */
 const mostExchanges = 64;
 /** Of a session whose tokens do not say when they end. */
 const defaultSeconds = 3600;
 /** Characters. */
 const longestReason = 200;
 
-/** The provider or its answer says that this login is no good, while it works. */
+/** The provider works, but this login or refresh is invalid. */
 export class LoginRefused extends Error {}
 
 export interface Provider {
-  /** Null while the provider has not told where its login page is. */
+  /** Null until discovery has succeeded. */
   loginPage(login: Omit<Login, 'until' | 'target'>, challenge: string): string | null;
   /** Trades the answer in the query for tokens. Rejects with LoginRefused, or another error when there is no answer. */
   session(query: string, login: Login): Promise<Session>;
+  /** Rejects like `session`. */
+  refresh(session: Session): Promise<Session>;
+  /** Null if the provider has none. */
+  logoutPage(idToken: string): string | null;
 }
 
 type Metadata = Client.ServerMetadata;
-type Tokens = Awaited<ReturnType<typeof Client.authorizationCodeGrant>>;
+type Tokens = Client.TokenEndpointResponse & Client.TokenEndpointResponseHelpers;
 
 export async function openProvider(spec: OidcSpec, secret: string, scope: FilterScope): Promise<Provider> {
   const metadata = metadataSource(spec, scope);
@@ -36,7 +44,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
   const scopes = spec.scopes ?? (spec.discovery === undefined ? ['user'] : ['openid', 'profile', 'email']);
   const isOpenId = scopes.includes('openid');
   let latest: { readonly metadata: Metadata; readonly configuration: Client.Configuration } | null = null;
-  let exchanges = 0;
+  const limited = limiter();
 
   function configured(): Client.Configuration | null {
     const { value } = metadata;
@@ -55,24 +63,43 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     return configuration;
   }
 
-  async function exchange(query: string, login: Login): Promise<Session> {
+  function required(): Client.Configuration {
     const configuration = configured();
-    if (configuration === null) throw new Error('the provider has not said where it hands out tokens');
+    if (configuration === null) throw new Error('the discovery document has not been loaded yet');
+    return configuration;
+  }
+
+  async function exchange(query: string, login: Login): Promise<Session> {
     const url = new URL(spec.redirectURI);
     url.search = query;
-    // How the provider calls itself is only known from its discovery document.
+    // The issuer is only known from a discovery document.
     if (spec.discovery === undefined) url.searchParams.delete('iss');
-    const tokens = await client.authorizationCodeGrant(configuration, url, {
+    const tokens = await client.authorizationCodeGrant(required(), url, {
       expectedState: login.state,
       pkceCodeVerifier: login.verifier,
       idTokenExpected: isOpenId,
       ...(isOpenId ? { expectedNonce: login.nonce } : {}),
     });
-    const { access_token: accessToken, id_token: idToken = '' } = tokens;
-    if (!/^[\x21-\x7e]+$/.test(accessToken))
-      throw new LoginRefused('the access token has characters that none may have');
+    const { id_token: idToken = '' } = tokens;
+    const accessToken = accessTokenOf(tokens);
     const userInfo = idToken === '' ? await askWho(accessToken) : (idToken.split('.')[1] ?? '');
-    return { accessToken, idToken, userInfo: toBase64(userInfo), until: endOf(tokens, spec) };
+    return { accessToken, idToken, userInfo: toBase64(userInfo), ...lifetimeOf(tokens, spec) };
+  }
+
+  async function refresh(former: Session): Promise<Session> {
+    const tokens = await client.refreshTokenGrant(required(), former.refresh?.token ?? '');
+    const session = {
+      idToken: former.idToken,
+      userInfo: former.userInfo,
+      accessToken: accessTokenOf(tokens),
+      ...lifetimeOf(tokens, spec, former.refresh),
+    };
+    const { id_token: idToken } = tokens;
+    if (idToken === undefined || former.idToken === '') return session;
+    // OpenID Connect Core 12.2.
+    const { sub } = JSON.parse(Buffer.from(former.userInfo, 'base64').toString()) as { readonly sub: string };
+    if (tokens.claims()?.sub !== sub) throw new LoginRefused('the refreshed ID token belongs to another user');
+    return { ...session, idToken, userInfo: toBase64(idToken.split('.')[1] ?? '') };
   }
 
   /** As base64url, like the claims of an ID token. */
@@ -89,6 +116,9 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       const configuration = configured();
       if (configuration === null) return null;
       const page = client.buildAuthorizationUrl(configuration, {
+        ...spec.authorizationParams,
+        client_id: spec.clientId,
+        response_type: 'code',
         redirect_uri: spec.redirectURI,
         scope: scopes.join(' '),
         state,
@@ -98,24 +128,36 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       });
       return page.href;
     },
-    async session(query, login) {
-      if (exchanges >= mostExchanges) throw new Error(`${mostExchanges} logins wait for the provider`);
-      exchanges++;
-      try {
-        return await exchange(query, login);
-      } catch (error) {
-        throw explained(error);
-      } finally {
-        exchanges--;
-      }
+    logoutPage(idToken) {
+      if (metadata.value?.end_session_endpoint === undefined) return null;
+      return client.buildEndSessionUrl(required(), idToken === '' ? {} : { id_token_hint: idToken }).href;
     },
+    session: (query, login) => limited(() => exchange(query, login)),
+    refresh: (session) => limited(() => refresh(session)),
+  };
+}
+
+/** Bounds the concurrent token requests, and translates their errors. */
+function limiter(): (request: () => Promise<Session>) => Promise<Session> {
+  let pending = 0;
+  return async (request) => {
+    if (pending >= mostExchanges)
+      throw new Error(`${mostExchanges} token requests are already waiting for the provider`);
+    pending++;
+    try {
+      return await request();
+    } catch (error) {
+      throw explained(error);
+    } finally {
+      pending--;
+    }
   };
 }
 
 function metadataSource(spec: OidcSpec, scope: FilterScope): { readonly value: Metadata | null } {
   const { discovery: url } = spec;
   if (url !== undefined) {
-    return scope.background(url, async (signal) => readMetadata(await scope.outbound.read(url, signal)), refreshMs);
+    return scope.background(url, async (signal) => readMetadata(await scope.outbound.read(url, signal)), discoveryMs);
   }
   const { authorizationEndpoint = '', tokenEndpoint = '', userinfoEndpoint = '' } = spec;
   return {
@@ -142,7 +184,7 @@ function readMetadata(text: string): Metadata {
   return metadata as Metadata;
 }
 
-/** What the library asks goes the way of all calls: to allowed addresses only. */
+/** Applies the connect policy to the requests of the library. */
 function fetchThrough({ outbound }: FilterScope, redirectURI: string): Client.CustomFetch {
   return async (url, { body, headers, signal }) => {
     // It must be what the login page got, to the letter; the library takes it from the URL of the answer.
@@ -174,7 +216,7 @@ function explained(thrown: unknown): Error {
   const { code, error, error_description: text } = thrown as Readonly<Record<string, unknown>>;
   if (typeof error === 'string') {
     const reason = `the provider responds with ${error}${typeof text === 'string' ? `: ${text}` : ''}`;
-    // Its code was used before, or is too old.
+    // The code or refresh token was used before, revoked, or has expired.
     const Kind = error === 'invalid_grant' ? LoginRefused : Error;
     return new Kind(reason.slice(0, longestReason), { cause: thrown });
   }
@@ -184,13 +226,23 @@ function explained(thrown: unknown): Error {
   return wrongAnswers.has(code) ? new LoginRefused(reason, { cause: thrown }) : new Error(reason, { cause: thrown });
 }
 
-function endOf(tokens: Tokens, spec: OidcSpec): number {
-  const stated = durationMs(spec.sessionDuration);
-  if (stated > 0) return Date.now() + stated;
-  const ends = [Date.now() + (tokens.expires_in ?? defaultSeconds) * 1000];
-  const claims = tokens.claims();
-  if (claims !== undefined) ends.push(claims.exp * 1000);
-  return Math.min(...ends);
+function accessTokenOf({ access_token: token }: Tokens): string {
+  if (!/^[\x21-\x7e]+$/.test(token)) throw new LoginRefused('the access token contains invalid characters');
+  return token;
+}
+
+function lifetimeOf(tokens: Tokens, spec: OidcSpec, former?: Session['refresh']): Pick<Session, 'until' | 'refresh'> {
+  const now = Date.now();
+  const fixed = durationMs(spec.sessionDuration);
+  const last = former?.until ?? now + (fixed > 0 ? fixed : refreshableMs);
+  const expiry = Math.min(
+    now + (tokens.expires_in ?? defaultSeconds) * 1000,
+    (tokens.claims()?.exp ?? Infinity) * 1000,
+  );
+  const until = fixed > 0 ? last : expiry;
+  const token = tokens.refresh_token ?? former?.token;
+  const at = expiry - Math.min(refreshAheadMs, (expiry - now) / 4);
+  return token === undefined || at >= last ? { until } : { until, refresh: { token, at, until: last } };
 }
 
 function toBase64(base64url: string): string {

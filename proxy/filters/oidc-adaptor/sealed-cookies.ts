@@ -2,7 +2,7 @@
 // comes from the client secret, so that all proxies have the same one, and from what the filter is and whom it trusts:
 // nothing that another filter has made can be read, whoever wrote its secret.
 
-import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
+import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes } from 'node:crypto';
 
 const ivLength = 12;
 const tagLength = 16;
@@ -14,8 +14,11 @@ export class CookieSeal {
 
   /** `owner` names the filter and everything that its logins depend on. */
   constructor(secret: string, owner: string) {
-    const derive = (purpose: string, length: number): Buffer =>
-      Buffer.from(hkdfSync('sha256', secret, '', `easegress ${purpose} ${owner}`, length));
+    const derive = (purpose: string, length: number): Buffer => {
+      const info = Buffer.from(`easegress ${purpose} ${owner}`);
+      // Node accepts up to 1,024 bytes here.
+      return Buffer.from(hkdfSync('sha256', secret, '', info.length > 1024 ? hash('sha256', info) : info, length));
+    };
     this.key = derive('cookie key', 32);
     this.mark = derive('cookie name', 4).toString('hex');
   }

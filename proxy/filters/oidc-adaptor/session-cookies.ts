@@ -12,8 +12,10 @@ export interface Session {
   readonly idToken: string;
   /** JSON in base64. */
   readonly userInfo: string;
-  /** Milliseconds since 1970. */
+  /** When it ends without a refresh, in milliseconds since 1970. */
   readonly until: number;
+  /** The tokens are refreshed by the first request between `at` and `until`. */
+  readonly refresh?: { readonly token: string; readonly at: number; readonly until: number };
 }
 
 export interface Login {
@@ -56,7 +58,7 @@ export class SessionCookies {
     this.loginPath = redirect.pathname;
   }
 
-  /** Null without a valid one. */
+  /** Null unless it is valid or can be refreshed. */
   session(headers: HeaderList): Session | null {
     const text = this.sealedSession(headers);
     if (text === '') return null;
@@ -67,7 +69,7 @@ export class SessionCookies {
       session = JSON.parse(opened) as Session;
       this.known.set(text, session);
     }
-    return Date.now() < session.until ? session : null;
+    return Date.now() < endOf(session) ? session : null;
   }
 
   /** `3.AAAA` in the first cookie: there are two more. */
@@ -82,13 +84,26 @@ export class SessionCookies {
   keep(session: Session): string[] {
     const sealed = this.seal.seal('session', JSON.stringify(session));
     const count = Math.ceil(sealed.length / longestCookie);
-    if (count > mostCookies) throw new Error(`the tokens are too long for cookies: ${sealed.length} characters`);
-    const seconds = Math.floor((session.until - Date.now()) / 1000);
+    const { refresh, ...withoutRefresh } = session;
+    if (count > mostCookies && refresh !== undefined) return this.keep(withoutRefresh);
+    if (count > mostCookies)
+      throw new Error(
+        `the tokens are too long for cookies: ${sealed.length} characters; request fewer scopes or claims`,
+      );
+    const seconds = Math.floor((endOf(session) - Date.now()) / 1000);
     return Array.from({ length: count }, (_, i) => {
       const part = sealed.slice(i * longestCookie, (i + 1) * longestCookie);
       const cookie = i === 0 ? `${this.name}=${count}.${part}` : `${this.name}-${i}=${part}`;
       return `${cookie}; Path=/; Max-Age=${seconds}${this.attributes}`;
     });
+  }
+
+  /** Values of `Set-Cookie` that delete the session. */
+  clear(): string[] {
+    return Array.from(
+      { length: mostCookies },
+      (_, i) => `${this.name}${i === 0 ? '' : `-${i}`}=; Path=/; Max-Age=0${this.attributes}`,
+    );
   }
 
   /** Of a login that begins. Only the path that people come back to gets it. */
@@ -127,4 +142,8 @@ export class SessionCookies {
       if (rest.length > 0) headers.append('Cookie', rest.join(';').trimStart());
     }
   }
+}
+
+function endOf({ until, refresh }: Session): number {
+  return Math.max(until, refresh?.until ?? 0);
 }
