@@ -151,6 +151,7 @@ describe('FileServer', () => {
   it('sends clients that leave out the slash of a folder to the folder', async () => {
     const answer = await server()('/docs');
     expect([answer.status, answer.headers.get('location'), answer.result]).toEqual([301, './docs/', '']);
+    expect((await server()('/docs?page=2')).headers.get('location')).toBe('./docs/?page=2');
   });
 
   it('refuses other methods', async () => {

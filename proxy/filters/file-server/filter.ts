@@ -13,6 +13,7 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
+import { rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { compressResponse } from '../gzip.ts';
 import { addVary } from '../vary.ts';
 import { acceptedCodings } from './accepted-codings.ts';
@@ -109,7 +110,9 @@ class FileServer implements FilterInstance {
       return '';
     }
     const reason =
-      status === 416 ? 'the file has none of the requested ranges' : 'the file is not the one that the client has';
+      status === 416
+        ? 'the file has none of the requested ranges'
+        : 'the If-Match or If-Unmodified-Since precondition failed';
     const stated = status === 416 ? HeaderList.of(['Content-Range', `bytes */${size}`]) : undefined;
     reject(ctx, rejection(this.scope, status, reason), stated);
     return 'clientError';
@@ -125,7 +128,7 @@ class FileServer implements FilterInstance {
 
   private refuse(ctx: RequestContext, { status, message, reason, location }: Refusal): string {
     if (location !== undefined) {
-      answerWith(ctx, status, '', HeaderList.of(['Location', location]));
+      answerWith(ctx, status, '', HeaderList.of(['Location', location + rawQueryOf(ctx.request?.target ?? '')]));
       return '';
     }
     answerWith(ctx, status, message, HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']));
@@ -176,7 +179,7 @@ function bodyOf({ data, handle }: Served, pieces: readonly Piece[]): BufferBody 
   return new BufferBody(parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts));
 }
 
-/** Nobody will read it. */
+/** For responses without a body. */
 function close({ handle }: Served): void {
   handle?.close().catch(() => undefined);
 }

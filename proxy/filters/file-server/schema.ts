@@ -28,9 +28,7 @@ const cacheSchema = z.strictObject({
     bytes,
   ).default(2_147_483_648),
   bufferPoolMaxFileSize: integer('Maximum size in bytes of a file to keep in memory.', 0, bytes).default(10_485_760),
-  bufferPoolTTL: integer('Seconds after which a file that nobody requested leaves the memory.', 1, 86_400_000).default(
-    600,
-  ),
+  bufferPoolTTL: integer('Seconds after which an unused file is evicted from memory.', 1, 86_400_000).default(600),
   cacheFileExtensionFilters: list(
     z.strictObject({
       pattern: list(

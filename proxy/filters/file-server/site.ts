@@ -41,7 +41,7 @@ const mostHashed = 1024 * 1024;
 
 export class Site {
   readonly memory: FileMemory;
-  /** That lie beside the files, in the order of preference. */
+  /** Codings of precompressed files, in order of preference. */
   readonly precompressed: readonly Coding[];
   private readonly root: RootFolder;
   private readonly spec: FileServerSpec;
@@ -206,7 +206,7 @@ const unsafe: Refusal = {
     'the path has an empty, `.` or `..` segment; if `rewriteTarget` of the route made it, end `pathPrefix` and `rewriteTarget` with `/`',
 };
 const unreadable: Readonly<Record<'outside' | 'denied', Refusal>> = {
-  outside: { ...hidden, reason: 'a symbolic link leads out of `root`' },
+  outside: { ...hidden, reason: 'a symbolic link points outside `root`' },
   denied: { ...hidden, reason: 'the proxy may not read the file, or it is not a regular file' },
 };
 
@@ -221,7 +221,7 @@ function isPlain(path: string): boolean {
 /** As a relative URL it is right whatever the route has done to the path. */
 function folderAt(path: string): Refusal {
   const name = encodeURIComponent(path.slice(path.lastIndexOf('/') + 1).toWellFormed());
-  return { status: 301, message: '', reason: 'the path leads to a folder', location: `./${name}/` };
+  return { status: 301, message: '', reason: 'the path is a folder', location: `./${name}/` };
 }
 
 /** The schema has checked them. */
