@@ -117,9 +117,8 @@ spec:
                   type: boolean
                   description: Accepted for compatibility with Easegress 2.0. All cross-origin requests are handled, whatever it says.
                 module:
-                  type: string
-                  maxLength: 4096
-                  description: TypeScript or JavaScript file, relative to the folder of the manifest. Its default export is the filter.
+                  description: Path of a TypeScript or JavaScript file, relative to the manifest, or `valueFrom` with a ConfigMap. Its default export is the filter.
+                  x-kubernetes-preserve-unknown-fields: true
                 spec:
                   type: object
                   description: Fields that the module declares.
@@ -221,7 +220,7 @@ spec:
                       format: int64
                     bufferPoolTTL:
                       type: integer
-                      description: Seconds after which a file that nobody requested leaves the memory.
+                      description: Seconds after which an unused file is evicted from memory.
                       format: int32
                     cacheFileExtensionFilters:
                       maxItems: 64
@@ -1076,7 +1075,7 @@ spec:
                     type: string
                     maxLength: 260
                     description: Address of a broker, as `host:port`.
-                  description: Brokers to begin with. They name the others.
+                  description: Bootstrap brokers.
                   x-kubernetes-list-type: atomic
                 topic:
                   type: object
@@ -1091,7 +1090,7 @@ spec:
                         header:
                           type: string
                           maxLength: 1024
-                          description: Request header that states the topic.
+                          description: Request header that contains the topic.
                       description: Takes the topic from the request.
                       x-kubernetes-preserve-unknown-fields: true
                   description: 'The topic: a fixed text, or one from a header.'
@@ -1109,7 +1108,7 @@ spec:
                         header:
                           type: string
                           maxLength: 1024
-                          description: Request header that states the key.
+                          description: Request header that contains the key.
                       description: Takes the key from the request.
                       x-kubernetes-preserve-unknown-fields: true
                   description: 'The key: a fixed text, or one from a header.'
@@ -1117,6 +1116,42 @@ spec:
                 sync:
                   type: boolean
                   description: 'Responds when a broker has the message: 200, or 500 if that fails.'
+                tls:
+                  type: object
+                  properties:
+                    certBase64:
+                      description: Client certificate as base64-encoded PEM.
+                      x-kubernetes-preserve-unknown-fields: true
+                    keyBase64:
+                      description: Private key of the client certificate as base64-encoded PEM.
+                      x-kubernetes-preserve-unknown-fields: true
+                    rootCertBase64:
+                      description: 'CAs for server certificates as base64-encoded PEM. Default: the system''s CAs.'
+                      x-kubernetes-preserve-unknown-fields: true
+                    serverName:
+                      type: string
+                      maxLength: 253
+                      description: 'Name to request (SNI) and to expect in server certificates. Default: the name or address of each server.'
+                    insecureSkipVerify:
+                      type: boolean
+                      description: Disables the verification of server certificates.
+                  description: Connects to the brokers with TLS. `{}` verifies their certificates with the system's CAs.
+                  x-kubernetes-preserve-unknown-fields: true
+                sasl:
+                  type: object
+                  properties:
+                    mechanism:
+                      type: string
+                      description: SASL mechanism. `PLAIN` sends the password itself, so use it with `tls`.
+                      maxLength: 1024
+                    username:
+                      description: User name or API key.
+                      x-kubernetes-preserve-unknown-fields: true
+                    password:
+                      description: Password or API secret.
+                      x-kubernetes-preserve-unknown-fields: true
+                  description: Authenticates to the brokers.
+                  x-kubernetes-preserve-unknown-fields: true
                 rules:
                   maxItems: 1000
                   type: array
@@ -1188,13 +1223,13 @@ spec:
                 cookieName:
                   type: string
                   maxLength: 64
-                  description: Beginning of the names of the cookies that hold the session.
+                  description: Prefix for the names of the session cookies.
                 clientId:
                   type: string
                   maxLength: 1024
-                  description: Name by which the provider knows the gateway.
+                  description: Client ID of the gateway at the provider.
                 clientSecret:
-                  description: Secret that the provider has made for it. Sessions are encrypted with a key made from it.
+                  description: Client secret. Sessions are encrypted with a key derived from it.
                   x-kubernetes-preserve-unknown-fields: true
                 discovery:
                   type: string
@@ -1203,19 +1238,19 @@ spec:
                 authorizationEndpoint:
                   type: string
                   maxLength: 2048
-                  description: URL of the login page, for providers that only know OAuth 2.
+                  description: URL of the login page, for providers without OpenID Connect.
                 tokenEndpoint:
                   type: string
                   maxLength: 2048
-                  description: URL where such a provider hands out tokens.
+                  description: Token endpoint of such a provider.
                 userinfoEndpoint:
                   type: string
                   maxLength: 2048
-                  description: URL where such a provider says who the user is.
+                  description: User info endpoint of such a provider.
                 redirectURI:
                   type: string
                   maxLength: 2048
-                  description: URL of the gateway to which people come back from the login page. Its path must lead to this filter.
+                  description: URL of the gateway to which users return after logging in. Its path must lead to this filter.
                 scopes:
                   maxItems: 64
                   type: array
@@ -1228,7 +1263,19 @@ spec:
                 sessionDuration:
                   type: string
                   maxLength: 64
-                  description: How long a login lasts. 0s = as long as its tokens.
+                  description: How long a login lasts. With 0s, as long as its tokens are valid or can be refreshed, up to 7 days of refreshes.
+                authorizationParams:
+                  type: object
+                  description: Additional query parameters for the login page, such as `audience` or `access_type`.
+                  maxProperties: 32
+                  additionalProperties:
+                    type: string
+                    maxLength: 2048
+                    description: Value.
+                logoutPath:
+                  type: string
+                  maxLength: 1024
+                  description: Path that ends the session. It must lead to this filter.
                 defaultStatus:
                   type: integer
                   description: Status code of a refusal.
@@ -1241,7 +1288,7 @@ spec:
                   type: boolean
                   description: Lets the policy see the request body, of up to 4 MiB.
                 policy:
-                  description: Policy of package `http` with a rule `allow`, compiled by `opa build -t wasm -e http/allow`. Name the bundle with `valueFrom`.
+                  description: Rego policy of package `http` with a rule `allow`. `valueFrom` may also refer to a bundle from `opa build -t wasm -e http/allow`.
                   x-kubernetes-preserve-unknown-fields: true
                 mirrorPool:
                   type: object

@@ -42,6 +42,7 @@ import { fileSource } from './sources/files.ts';
 import { withNamedFiles } from './sources/named-files.ts';
 import { kubernetesSource, type KubernetesSource } from './sources/kubernetes.ts';
 import type { ObjectSource } from './sources/object-event.ts';
+import { withCompiledPolicies } from './sources/rego/compiled-policies.ts';
 import { registerWatchMetrics } from './sources/watch-metrics.ts';
 import { startReporter } from './status/reporter.ts';
 import { createStatusTable, type StatusTable } from './status/status.ts';
@@ -136,7 +137,8 @@ function unlessAborted(work: Promise<void>, signal?: AbortSignal): Promise<void>
 export async function folderSource(files: string, compiling?: CompilerOptions): Promise<ObjectSource> {
   try {
     await access(files);
-    return withNamedFiles(fileSource(files, { judge: editJudge(compiling) }), files);
+    const source = withNamedFiles(fileSource(files, { judge: editJudge(compiling) }), files);
+    return withCompiledPolicies(source, 'all changes');
   } catch (error) {
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     throw new Error(`the manifests in ${files} cannot be reached (${reason}); create the folder or correct --files`, {
@@ -186,7 +188,10 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const identity = await openIdentity(settings, { client, leadership, log, run, ...waits });
   const { authority, verifier, names } = identity;
   const compiling = compilerOptionsOf(settings);
-  const objects = cluster ?? (await folderSource(settings.files, compiling));
+  const objects =
+    cluster === null
+      ? await folderSource(settings.files, compiling)
+      : withCompiledPolicies(cluster, 'affected objects');
   const needsOwn = client !== null && compiling.portMode === 'fleet' && compiling.fleet.selfMade;
   const source = needsOwn
     ? await withDefaultCertificate(objects, settings, { client, leadership, log, run, ...waits })

@@ -64,6 +64,10 @@ externalNames: false
 references:
   # Allow filters to take values from ConfigMaps. The operator may then read all ConfigMaps in the namespaces it serves.
   configMaps: false
+customFilters:
+  # Run Custom filters from ConfigMaps in the namespace of the release. Whoever can write ConfigMaps there can then run
+  # code in the proxies. Needs references.configMaps.
+  enabled: false
 # Secret (namespace/name) with the certificate for hosts that have none.
 defaultCertificate: ''
 # Namespaces to serve. Empty: all. If set, the operator has Roles in these namespaces and no cluster-wide permissions. The

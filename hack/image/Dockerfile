@@ -3,7 +3,9 @@
 #   docker buildx build --platform linux/amd64,linux/arm64 -f hack/image/Dockerfile -t easegress:0.1.0 .
 #
 # What it holds is said by hack/image/root.sh. hack/image/image.sh makes the same image where there is no Docker.
+# `--target with-opa` adds Open Policy Agent, with which the operator compiles Rego policies.
 ARG NODE=node:26-bookworm
+ARG OPA=openpolicyagent/opa:1.15.1-static
 
 FROM ${NODE} AS build
 WORKDIR /src
@@ -13,10 +15,17 @@ RUN npm ci --ignore-scripts --no-audit --no-fund --include=dev \
  && node hack/bundle.ts \
  && bash hack/image/root.sh /root-of-image "$(command -v node)" dist
 
-FROM scratch
+FROM scratch AS gateway
 COPY --from=build /root-of-image /
 # Threads of V8 that come and go leave memory in arenas of their own: a tenth of a proxy of ten thousand hosts.
 ENV PATH=/usr/bin NODE_ENV=production MALLOC_ARENA_MAX=2
 USER 65532:65532
 WORKDIR /var/lib/easegress
 ENTRYPOINT ["/usr/bin/easegress"]
+
+FROM ${OPA} AS opa
+
+FROM gateway AS with-opa
+COPY --from=opa /opa /usr/bin/opa
+
+FROM gateway

@@ -2,6 +2,7 @@
 # image.sh ARCHIVE NAME:TAG [DIST]: the image of operator and proxy without a builder or a daemon, as an archive that
 # `ctr images import` and `docker load` take. It has what hack/image/Dockerfile makes, with the project's own Node and
 # for this machine's architecture. DIST is the bundle, `dist` of this tree when left out. Equal input, equal bytes.
+# WITH_OPA=PATH adds that statically linked `opa` program, as the target `with-opa` of the Dockerfile does.
 set -euo pipefail
 [ $# -ge 2 ] || { echo 'image.sh ARCHIVE NAME:TAG [DIST]' >&2 && exit 2; }
 here=$(cd "$(dirname "$0")" && pwd)
@@ -11,6 +12,7 @@ dist=${3:-$here/../../dist}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 bash "$here/root.sh" "$work/root" "$here/../../node_modules/node/bin/node" "$dist"
+[ -z "${WITH_OPA:-}" ] || install -m 0755 "$WITH_OPA" "$work/root/usr/bin/opa"
 bash "$here/archive.sh" "$1" "$2" "$work/root" '{
   "User": "65532:65532",
   "WorkingDir": "/var/lib/easegress",

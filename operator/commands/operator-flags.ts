@@ -16,6 +16,7 @@ export interface OperatorFlags {
 const taken = [
   '--class-name',
   '--config-maps',
+  '--custom-filters-from',
   '--default-certificate',
   '--external-names',
   '--fleet-ports',

@@ -9,6 +9,7 @@ import { fileKind } from '#operator/resources/named-file.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
+import { compilePolicies } from '#operator/sources/rego/compiled-policies.ts';
 import { createStore, type ObjectChange, type Store } from '#operator/store/store.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
@@ -49,6 +50,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   // What a cluster is asked about would be applied there, where paths lead nowhere.
   store.apply(cluster ? events.filter((event) => !isFile(event)).map(applied) : events);
   const judged = files.length === 0 ? before.map(keyOf) : stated.filter((key) => store.get(key) !== undefined);
+  store.apply(await compilePolicies(store.list(), cluster));
   const objects = store.list();
   return {
     objects,

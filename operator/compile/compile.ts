@@ -15,6 +15,7 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import { type Claim, claimId, claimsOf } from './claims.ts';
 import { digest, type Output, sameOutput, sameUnit, specDigest } from './emit.ts';
+import { moduleNamespace } from './filter-code.ts';
 import { type Fleet, fleetInput, fleetListenerCell } from './fleet.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
@@ -58,6 +59,8 @@ export type CompilerOptions = PortMode & {
   readonly ingress?: IngressOptions;
   /** Absent = `trusted`. */
   readonly tenancy?: Tenancy;
+  /** In a cluster: the namespace whose ConfigMaps may contain modules of filters. Absent = none. */
+  readonly customFiltersFrom?: string;
   /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
   readonly trace?: (step: string) => void;
 };
@@ -77,6 +80,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   for (const port of ['http', 'https']) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
     graph.set(fleetInput, '', options.fleet);
+    graph.set(moduleNamespace, '', options.customFiltersFrom ?? '');
     for (const { port } of options.fleet.ports) graph.want(fleetListenerCell, String(port), true);
   }
 

@@ -254,11 +254,12 @@ function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
     }
     if (filter.from !== null) sources.push(filter.from);
     results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
-    const { values, missing } = takeValues(read, { ...filter, source: filter.from ?? source, place });
+    const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
+    const { values, missing, findings = [] } = resolved;
     const taken = takePools(read, {
       name: entry.name,
       schema: filter.schema,
-      spec: filter.spec,
+      spec: resolved.spec ?? filter.spec,
       values,
       pipeline: input.key,
       policies: spec.resilience,
@@ -268,7 +269,7 @@ function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
       ...(input.service === undefined ? {} : { service: input.service }),
     });
     const asked = insideOf(read, filter, filter.from?.origin ?? object, place);
-    diagnostics.push(...taken.diagnostics, ...missing, ...asked.refused);
+    diagnostics.push(...taken.diagnostics, ...missing, ...findings, ...asked.refused);
     incomplete ||= missing.length + asked.refused.length > 0;
     units.push(...taken.units);
     const { upstreams } = taken;
@@ -280,7 +281,9 @@ function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
   if (
     spec.refused ||
     incomplete ||
-    diagnostics.some(({ severity, code }) => severity === 'error' && !emptiesPool.has(code))
+    diagnostics.some(
+      ({ severity, code }) => severity === 'error' && !emptiesPool.has(code) && code !== 'PolicyNotCompiled',
+    )
   ) {
     return { ...nothing, diagnostics };
   }

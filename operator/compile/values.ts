@@ -5,11 +5,12 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/contract/units.ts';
-import { pathId, sourceId, sourcesIn, type ValueSource } from '#proxy/primitives/sourced-text.ts';
+import { isElsewhere, pathId, sourceId, sourcesIn, type ValueSource } from '#proxy/primitives/sourced-text.ts';
 import { formatPath } from '#operator/resources/finding.ts';
 import { namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { Source } from './emit.ts';
+import { compiledPolicy, moduleRefusal } from './filter-code.ts';
 import { refusal } from './grants.ts';
 import type { Reader } from './graph.ts';
 import { find, namedFiles } from './inputs.ts';
@@ -32,19 +33,47 @@ interface TakenValues {
   readonly values?: FilterValues;
   /** Each of them refuses the pipeline. */
   readonly missing: readonly Diagnostic[];
+  /** These do not refuse it. */
+  readonly findings?: readonly Diagnostic[];
+  /** Replaces the spec of the filter. */
+  readonly spec?: Readonly<Record<string, unknown>>;
 }
 
-export function takeValues(
+interface ValueFilter {
+  readonly schema: FilterSchema;
+  readonly spec: Readonly<Record<string, unknown>>;
+  /** The object that contains the filter. */
+  readonly source: Source;
+  /** Path of the fields of the filter. */
+  readonly place: Place;
+}
+
+export function takeValues(read: Reader, filter: ValueFilter): TakenValues {
+  const taken = takeReferences(read, filter);
+  const { regoField } = filter.schema;
+  return regoField === undefined ? taken : withCompiledPolicy(read, filter, regoField, taken);
+}
+
+/** Without a compiled policy the source stays in the unit. Proxies reject that and keep their previous version. */
+function withCompiledPolicy(
   read: Reader,
-  filter: {
-    readonly schema: FilterSchema;
-    readonly spec: Readonly<Record<string, unknown>>;
-    /** The object that contains the filter. */
-    readonly source: Source;
-    /** Path of the fields of the filter. */
-    readonly place: Place;
-  },
+  { spec, place }: ValueFilter,
+  field: string,
+  taken: TakenValues,
 ): TakenValues {
+  const policy = spec[field];
+  const valueFrom: ValueSource = isElsewhere(policy) ? policy.valueFrom : { file: `${field}.rego` };
+  const id = sourceId(valueFrom);
+  const base64 = typeof policy === 'string' ? Buffer.from(policy).toString('base64') : taken.values?.[id]?.base64;
+  if (base64 === undefined) return taken;
+  const secret = valueFrom.secretKeyRef !== undefined;
+  const found = compiledPolicy(read, { base64, secret }, { ...place, path: `${place.path}.${field}` });
+  if (found === null) return taken;
+  if (!('cell' in found)) return { ...taken, findings: [found] };
+  return { ...taken, spec: { ...spec, [field]: { valueFrom } }, values: { ...taken.values, [id]: found } };
+}
+
+function takeReferences(read: Reader, filter: ValueFilter): TakenValues {
   const uses = sourcesIn(filter.schema.spec, filter.spec);
   if (uses.length === 0) return nothing;
   const values: Record<string, FoundValue> = {};
@@ -56,7 +85,10 @@ export function takeValues(
   for (const { path, source, byText } of uses) {
     const { object } = filter.place;
     const field = `${filter.place.path}.${formatPath(path)}`;
-    const found = valueOf(read, source, user, { object, path: `${field}.valueFrom` });
+    const place = { object, path: `${field}.valueFrom` };
+    const refused =
+      filter.schema.runsModule === true ? moduleRefusal(read, source, user.origin.namespace, place) : null;
+    const found = refused ?? valueOf(read, source, user, place);
     if ('cell' in found) values[sourceId(source)] = found;
     else missing.push(byText === true ? { ...found, path: field } : found);
   }
@@ -149,4 +181,4 @@ function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }
 
 const closes = ', so the pipeline answers 503';
 const withoutFiles = `files can only be named in a folder of manifests${closes}; use a Secret or a ConfigMap`;
-const withoutModules = `modules are not loaded in a cluster${closes}; let a server behind a \`Proxy\` do this`;
+const withoutModules = `files can only be named in a folder of manifests${closes}; put the module into a ConfigMap in the operator's namespace, and refer to it with \`valueFrom\``;

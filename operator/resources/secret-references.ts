@@ -1,7 +1,7 @@
 // Finds the Secrets that an object refers to, for the Kubernetes source, which fetches them. compile checks whether the
 // references are allowed.
 
-import { sourcesIn, type SourceUse } from '#proxy/primitives/sourced-text.ts';
+import { isElsewhere, type SourcedText, sourcesIn, type SourceUse } from '#proxy/primitives/sourced-text.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { classNameOf } from './class-name.ts';
 import type { RawObject } from './object.ts';
@@ -36,15 +36,26 @@ export function fileReferences({ kind, spec }: RawObject): readonly string[] {
 
 /** References of filters to Secrets, ConfigMaps and files. */
 function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
+  return filtersIn(kind, spec).flatMap(sourcesOf);
+}
+
+/** Fields of the filters of an object that may contain Rego source or refer to it. */
+export function regoFields({ kind, spec }: RawObject): readonly SourcedText[] {
+  return filtersIn(kind, spec).flatMap((filter) => {
+    const field = filterSchemas.get(String(filter['kind']))?.regoField;
+    const value = field === undefined ? null : filter[field];
+    return typeof value === 'string' || isElsewhere(value) ? [value] : [];
+  });
+}
+
+function filtersIn(kind: string, spec: RawObject['spec']): readonly RawObject['spec'][] {
   switch (kind) {
     case 'Filter':
-      return sourcesOf(spec);
+      return [spec];
     case 'Pipeline':
-      return entries(spec['filters']).flatMap(sourcesOf);
+      return entries(spec['filters']);
     case 'GlobalFilter':
-      return entries([spec['beforePipeline'], spec['afterPipeline']]).flatMap((side) =>
-        filterSources('Pipeline', side),
-      );
+      return entries([spec['beforePipeline'], spec['afterPipeline']]).flatMap((side) => filtersIn('Pipeline', side));
     default:
       return [];
   }

@@ -5,7 +5,7 @@ import { ingressOptionsOf } from './ingress.ts';
 import type { OperatorSettings } from './settings.ts';
 
 export type CompilerSettings = Parameters<typeof ingressOptionsOf>[0] &
-  Pick<OperatorSettings, 'className' | 'fleetPorts' | 'defaultCertificate' | 'tenancy'>;
+  Pick<OperatorSettings, 'className' | 'fleetPorts' | 'defaultCertificate' | 'tenancy' | 'customFiltersFrom'>;
 
 export function compilerOptionsOf(settings: CompilerSettings): CompilerOptions {
   const { kubernetes, className, fleetPorts, tenancy, defaultCertificate: secret } = settings;
@@ -14,5 +14,6 @@ export function compilerOptionsOf(settings: CompilerSettings): CompilerOptions {
   const defaultCertificate = secret === '' ? null : secret;
   const selfMade = defaultCertificate === null && fleetPorts.some(({ https }) => https);
   const fleet = { ports: fleetPorts, defaultCertificate, selfMade };
-  return { portMode: 'fleet', fleet, ...shared };
+  const { customFiltersFrom } = settings;
+  return { portMode: 'fleet', fleet, ...shared, ...(customFiltersFrom === '' ? {} : { customFiltersFrom }) };
 }

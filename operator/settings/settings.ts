@@ -7,7 +7,7 @@ import { clusterFields } from './cluster.ts';
 import { certificateFault, fleetFields, ingressPortFault } from './fleet.ts';
 import { ingressFields } from './ingress.ts';
 import { publishFault, publishFields } from './publish.ts';
-import { referenceFields } from './references.ts';
+import { customFiltersFault, referenceFields } from './references.ts';
 import { tenancyFields } from './tenancy.ts';
 import { oneOf, readSettings } from '#proxy/process/flags.ts';
 
@@ -78,7 +78,11 @@ export const operatorSettingsSchema = z
   })
   .superRefine((settings, context) => {
     const fault =
-      sourceFault(settings) ?? ingressPortFault(settings) ?? certificateFault(settings) ?? publishFault(settings);
+      sourceFault(settings) ??
+      ingressPortFault(settings) ??
+      certificateFault(settings) ??
+      publishFault(settings) ??
+      customFiltersFault(settings);
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
   });
 

@@ -9,7 +9,7 @@
 import { watch, type FSWatcher } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { fileReferences } from '#operator/resources/secret-references.ts';
 import { namedFileKey } from '#operator/resources/named-file.ts';
 import { isInside, readInside, signatureOf } from './manifest-folder.ts';
@@ -280,6 +280,10 @@ function noManifest(place: string): ObjectEvent {
 }
 
 function told(owner: string, file: string, spec: FileValue): ObjectEvent {
+  return fileEvent(namedFileKey(owner, file), spec);
+}
+
+export function fileEvent(key: ObjectKey, spec: RawObject['spec']): ObjectEvent {
   const rest = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
-  return { type: 'upsert', object: { ...namedFileKey(owner, file), spec, ...rest } };
+  return { type: 'upsert', object: { ...key, spec, ...rest } };
 }

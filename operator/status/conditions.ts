@@ -65,6 +65,8 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'PipelineInvalid',
   'GlobalFilterNotFound',
   'ValueNotFound',
+  'ModuleNotAllowed',
+  'PolicyNotCompiled',
   'ServiceNotFound',
   'ServicePortNotFound',
   'CrossNamespaceReference',

@@ -3,6 +3,7 @@
 // end up in the same conditions as findings of the operator.
 
 import { poolDiagnostics } from './pool-diagnostics.ts';
+import { filterDiagnostics } from './filter-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
 import { valueDiagnostics } from './value-diagnostics.ts';
 import type { Origin } from './units.ts';
@@ -239,13 +240,7 @@ export const diagnosticCodes = {
     cause: '`globalFilter` names an object that does not exist or was refused.',
     remedy: 'Create or correct the GlobalFilter. Until then every path of the server answers 503.',
   },
-  ValueNotFound: {
-    severity: 'error',
-    title: 'Value of a filter not found',
-    cause:
-      'A filter refers to a Secret, a ConfigMap or a file that does not exist, cannot be read, or does not have the key.',
-    remedy: 'Create what the message names, or correct the name. Until then the pipeline answers 503.',
-  },
+  ...filterDiagnostics,
   ServiceNotFound: {
     severity: 'error',
     title: 'Service not found',

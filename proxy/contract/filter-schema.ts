@@ -50,6 +50,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    * proxies check them when they have loaded it.
    */
   readonly runsModule?: true;
+  /** A `sourced` field that may contain Rego source. The operator compiles it, and the filter gets the bundle. */
+  readonly regoField?: string;
   /** What a filter of the kind counts with `scope.count()`, in lower case; 40 at most. */
   readonly events?: readonly string[];
   /** Whether a filter with this spec has anything to count. Others take no counters. The spec has not been validated. */

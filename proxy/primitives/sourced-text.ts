@@ -55,7 +55,7 @@ const naming = new WeakMap<z.ZodType, (text: string) => ValueSource | null>();
  * A text that names a source in a form of its own, as fields of Easegress do: `userFile: users.txt`. The filter asks its
  * scope for the same source. Apply it last, because each further method makes another schema.
  */
-export function namesSource(field: z.ZodString, source: (text: string) => ValueSource | null): z.ZodString {
+export function namesSource<T extends z.ZodType>(field: T, source: (text: string) => ValueSource | null): T {
   naming.set(field, source);
   return field;
 }

@@ -75,3 +75,41 @@ describe('a value of a ConfigMap', () => {
     }
   });
 });
+
+describe('a module in a ConfigMap', () => {
+  it('runs and takes edits, but only from the allowed namespace', async () => {
+    const flags = ['--config-maps=true', '--custom-filters-from={namespace}'];
+    await using gateway = await Gateway.create({ limited: true, flags });
+    const { namespace, fleet } = gateway;
+    const use = (from: string) => {
+      const module = { valueFrom: { configMapKeyRef: { namespace: from, name: 'filters', key: 'own.ts' } } };
+      return namespace.put('Pipeline', 'hello', { filters: [{ name: 'own', kind: 'Custom', module }] });
+    };
+    const install = (body: string) => {
+      const text = `const body: string = ${body};\nexport default { create: () => ({ handle: (ctx) => ctx.respond({ body }) }) };`;
+      return namespace.apply({
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name: 'filters' },
+        data: { 'own.ts': text },
+      });
+    };
+    const reports = (text: string) =>
+      until(text, async () => JSON.stringify(await namespace.get('Pipeline', 'hello')).includes(text));
+    await use('');
+    await gateway.listen();
+    await namespace.grant(rights('configMaps'));
+    await fleet.startOperator();
+    await fleet.startProxy(1);
+    for (const body of ['Hello', 'Hi']) {
+      await install(`'${body}'`);
+      await gateway.answers(`200 ${body}`);
+    }
+    await install('unknown');
+    await reports('filters/own.ts:1: unknown is not defined');
+    await gateway.answers('200 Hi');
+    await use('tenant');
+    await reports('ConfigMap tenant/filters may not contain code');
+    await gateway.answers('503 ');
+  });
+});

@@ -38,6 +38,7 @@ export const combinations: Readonly<Record<string, Values>> = {
     externalNames: true,
     tenancy: 'strict',
     references: { configMaps: true },
+    customFilters: { enabled: true },
   },
   'addresses that are stated': { publish: { addresses: ['203.0.113.7', 'gateway.example.com'] } },
   'no address': { publish: { from: 'none' }, webhook: { enabled: false }, rbac: { create: false } },

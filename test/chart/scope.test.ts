@@ -120,3 +120,15 @@ describe('CRDs', () => {
     }
   });
 });
+
+describe('custom filters', () => {
+  it('come from the namespace of the release, which the operator must be able to read', async () => {
+    const values = { customFilters: { enabled: true }, references: { configMaps: true } };
+    expect((await render()).text).not.toContain('--custom-filters-from');
+    const args = (await render(values)).workload('operator').args.slice(1);
+    expect(readOperatorSettings(args, {}).customFiltersFrom).toBe('gateway');
+    expect(() => readOperatorSettings([...args, '--custom-filters-from=a'], {})).toThrow('own namespace');
+    await expect(render({ ...values, references: {} })).rejects.toThrow('also set references.configMaps');
+    await expect(render({ ...values, watchNamespaces: ['a'] })).rejects.toThrow('add it to watchNamespaces');
+  });
+});

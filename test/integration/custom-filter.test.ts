@@ -3,7 +3,7 @@
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
@@ -43,6 +43,29 @@ describe('a filter of your own', () => {
       }
     });
     expect(bad).toEqual([]);
+  });
+
+  it('can be an npm package, as an ES module or compiled to CommonJS', async () => {
+    const port = await reservePort();
+    const filter = (body: string): string =>
+      `defineFilter({ create: () => ({ handle: (ctx) => ctx.respond({ body: '${body}' }) }) });`;
+    const manifests = {
+      'web.yaml': manifest(server('web', port, [route('/', 'own')]), custom('own.js')),
+    };
+    const packages = {
+      'node_modules/esm/package.json': '{"type": "module", "exports": "./index.js"}',
+      'node_modules/esm/index.js': `import { defineFilter } from 'easegress/filter'; export default ${filter('esm')}`,
+      'node_modules/cjs/index.js': `const { defineFilter } = require('easegress/filter'); exports.default = ${filter('cjs')}`,
+    };
+    await using world = await startWorld({ manifests, via: 'in-process', threads: 1 });
+    for (const [name, text] of Object.entries(packages)) {
+      mkdirSync(path.dirname(path.join(world.manifests, name)), { recursive: true });
+      writeFileSync(path.join(world.manifests, name), text);
+    }
+    await world.write('own.js', "export { default } from 'esm';");
+    await expect.poll(async () => (await world.get(port, '/')).body).toBe('esm');
+    await world.write('own.js', "export { default } from 'cjs';");
+    expect((await world.get(port, '/')).body, world.condition('Pipeline own', 'Programmed').message).toBe('cjs');
   });
 
   it('takes edits without cutting a WebSocket that went through it', async () => {

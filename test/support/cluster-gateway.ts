@@ -41,7 +41,8 @@ export class Gateway implements AsyncDisposable {
     const config = limited ? await namespace.limitedKubeconfig(dir) : inject('apiServer').kubeconfig;
     const ports = [await reservePort(), await reservePort()] as const;
     const read = also.length === 0 ? [] : ['--namespace', [namespace.name, ...also].join(',')];
-    return new Gateway(namespace, dir, ports, ['--kubeconfig', config, ...read, ...flags]);
+    const own = flags.map((flag) => flag.replace('{namespace}', namespace.name));
+    return new Gateway(namespace, dir, ports, ['--kubeconfig', config, ...read, ...own]);
   }
 
   async serve(body: string): Promise<void> {

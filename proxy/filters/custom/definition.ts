@@ -14,7 +14,9 @@ const typeNames: Readonly<Record<Field['type'], string>> = {
   object: 'a map',
 };
 
-export function readDefinition(exported: unknown): OwnDefinition {
+export function readDefinition(value: unknown): OwnDefinition {
+  // A package that was compiled to CommonJS has its default export one level down.
+  const exported = isMap(value) && value['create'] === undefined ? value['default'] : value;
   if (!isMap(exported) || typeof exported['create'] !== 'function')
     throw new Error(
       'the module has no filter as its default export; write `export default defineFilter({ create … })`',

@@ -1,6 +1,7 @@
 // Custom: a filter that people have written themselves (public-types.ts). It runs in the data thread like all others. What it
 // throws names the line of its file.
 
+import path from 'node:path';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { readDefinition, readFilter, readSpec } from './definition.ts';
@@ -8,14 +9,16 @@ import { lineOf, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
 import { reportRejections } from './stray-promises.ts';
-import { type CustomSpec, customSchema, moduleSource } from './schema.ts';
+import { type CustomSpec, customSchema, moduleName, moduleSource } from './schema.ts';
 
 export const custom = defineFilter({
   schema: customSchema,
   async create(spec, scope) {
     const source = { valueFrom: moduleSource(spec.module) };
     const text = scope.value(source);
-    const file = scope.fileOf(source);
+    const name = moduleName(spec.module);
+    // A module from a ConfigMap has no file, and finds packages from the working directory.
+    const file = scope.fileOf(source) || path.resolve(name.replaceAll('/', '_'));
     try {
       const definition = readDefinition(await loadModule({ file, text }));
       const { results = [], metrics = [], spec: fields = {} } = definition;
@@ -28,7 +31,7 @@ export const custom = defineFilter({
       const own = readFilter(await definition.create(readSpec(fields, spec.spec), { name: scope.name, count }));
       return new CustomInstance(own, { spec, scope, file, results });
     } catch (error) {
-      throw placed(error, spec.module, file);
+      throw placed(error, name, file);
     }
   },
 });
@@ -52,10 +55,10 @@ class CustomInstance implements FilterInstance {
   constructor(own: Filter, { spec, scope, file, results }: Surroundings) {
     this.own = own;
     this.scope = scope;
-    this.module = spec.module;
+    this.module = moduleName(spec.module);
     this.file = file;
     this.timeoutMs = durationMs(spec.timeout);
-    const trouble = scope.trouble(spec.module, 'a promise of a filter was rejected, and nothing handled it');
+    const trouble = scope.trouble(this.module, 'a promise of a filter was rejected, and nothing handled it');
     this.endReports = reportRejections({ file, report: (error) => trouble(this.placed(error)) });
     this.results = [...customSchema.results, ...results];
   }

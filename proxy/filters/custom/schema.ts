@@ -4,15 +4,25 @@ import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { durationField } from '#proxy/primitives/duration.ts';
 import { map, requiredText } from '#proxy/primitives/fields.ts';
-import { namesSource, type ValueSource } from '#proxy/primitives/sourced-text.ts';
+import { namesSource, sourced, type SourcedText, type ValueSource } from '#proxy/primitives/sourced-text.ts';
 
-export const moduleSource = (file: string): ValueSource => ({ file });
+export function moduleSource(module: SourcedText): ValueSource {
+  return typeof module === 'string' ? { file: module } : module.valueFrom;
+}
+
+/** The path of the file, or `name/key` of the ConfigMap. */
+export function moduleName(module: SourcedText): string {
+  const { file = '', configMapKeyRef } = moduleSource(module);
+  return configMapKeyRef === undefined ? file : `${configMapKeyRef.name}/${configMapKeyRef.key}`;
+}
 
 const spec = z.strictObject({
   module: namesSource(
-    requiredText(
-      'TypeScript or JavaScript file, relative to the folder of the manifest. Its default export is the filter.',
-      4096,
+    sourced(
+      requiredText(
+        'Path of a TypeScript or JavaScript file, relative to the manifest, or `valueFrom` with a ConfigMap. Its default export is the filter.',
+        4096,
+      ),
     ),
     moduleSource,
   ),
@@ -32,9 +42,14 @@ export const customSchema = defineFilterSchema({
   since: '0.1.0',
   inactive: [],
   check: ({ module }) =>
-    /\.m?[jt]s$/.test(module)
+    /\.m?[jt]s$/.test(moduleName(module))
       ? []
-      : [['module', `\`module\` must end in .ts, .mts, .js or .mjs, unlike ${JSON.stringify(module.slice(0, 80))}`]],
+      : [
+          [
+            'module',
+            `\`module\` must end in .ts, .mts, .js or .mjs, unlike ${JSON.stringify(moduleName(module).slice(-80))}`,
+          ],
+        ],
 });
 
 export type CustomSpec = z.infer<typeof spec>;

@@ -35,9 +35,11 @@ function unpack(bytes: Buffer): Buffer {
     if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') {
       throw new BundleError(`the bundle has more than ${longest} bytes when unpacked`, { cause: error });
     }
-    throw new BundleError('it is no bundle; build one with `opa build -t wasm -e http/allow policy.rego`', {
-      cause: error,
-    });
+    const message =
+      bytes[0] === 0x1f
+        ? 'the bundle is damaged; build it again with `opa build -t wasm -e http/allow policy.rego`'
+        : 'the policy has not been compiled; the condition ResolvedRefs has the reason';
+    throw new BundleError(message, { cause: error });
   }
 }
 

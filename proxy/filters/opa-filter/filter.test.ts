@@ -87,10 +87,11 @@ describe('OPAFilter', () => {
   });
 
   it.each<[string, Buffer, RegExp]>([
-    ['Rego text', Buffer.from('package http\nallow := true'), /no bundle; build one with `opa build/],
+    ['Rego text', Buffer.from('package http\nallow := true'), /has not been compiled/],
+    ['a truncated file', bundle.subarray(0, 999), /bundle is damaged/],
     ['an archive without a policy', gzipSync(Buffer.alloc(1024)), /has no policy.wasm/],
     ['half of a bundle', gzipSync(Buffer.concat([header('policy.wasm', 4096), Buffer.alloc(9)])), /is incomplete/],
-    ['a module that is no policy', Buffer.from([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0]), /module is no policy/],
+    ['a module that is no policy', Buffer.from([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0]), /module is not an OPA policy/],
     ['a broken module', Buffer.from('\0asm opa_wasm_abi_version'), /is incomplete/],
   ])('is not built from %s', async (_, bytes, reason) => {
     await expect(prepare({}, bytes)).rejects.toThrow(reason);
@@ -100,16 +101,7 @@ describe('OPAFilter', () => {
     const { module } = readBundle(bundle);
     const other = Buffer.from(module.toString('latin1').replaceAll('sprintf', 'lookups'), 'latin1');
     const archive = gzipSync(Buffer.concat([header('policy.wasm', other.length), other, Buffer.alloc(1024)]));
-    await expect(prepare({}, archive)).rejects.toThrow('the policy uses `lookups`, which the gateway does not offer');
-  });
-
-  it('says how to compile Rego text', () => {
-    const { spec, check } = opaFilter.schema;
-    const text = spec.parse({ policy: 'package http\nallow := true' });
-    expect(check?.(text)).toEqual([
-      ['policy', expect.stringContaining('`opa build -t wasm -e http/allow policy.rego`')],
-    ]);
-    expect(check?.(spec.parse({ policy }))).toEqual([]);
+    await expect(prepare({}, archive)).rejects.toThrow('the policy uses `lookups`, which is not supported');
   });
 });
 

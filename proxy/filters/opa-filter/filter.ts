@@ -13,10 +13,10 @@ export const opaFilter = defineFilter({
   async create(spec, scope) {
     const policy = await loadPolicy(scope.bytes(spec.policy));
     const readInput = inputReader(spec.includedHeaders);
-    const trouble = scope.trouble('policy');
+    const trouble = scope.trouble('policy', 'policy evaluation failed; the request is refused');
     const { defaultStatus: status } = spec;
     const denied = rejection(scope, status, 'the policy does not allow the request');
-    const nothing = rejection(scope, status, 'there is no request to judge in this namespace');
+    const nothing = rejection(scope, status, 'there is no request to check in this namespace');
 
     function fail(ctx: RequestContext, reason: string): string {
       answerWith(ctx, status, reason, HeaderList.of(['x-eg-opa-error', 'true']));

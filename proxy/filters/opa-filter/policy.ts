@@ -1,9 +1,10 @@
-// A compiled policy, ready to be asked. The only door to `@open-policy-agent/opa-wasm`, which is loaded when the first filter
-// needs it. Whoever may create pipelines brings the module, so it gets a limit for its steps and for its memory.
+// Evaluates a compiled policy with `@open-policy-agent/opa-wasm`, which is loaded on first use. The module may come from a
+// tenant, so its steps and its memory are limited.
 
 import type { LoadedPolicy } from '@open-policy-agent/opa-wasm';
 import { fuelName, ModuleError, withFuel } from '#proxy/wasm/fuel.ts';
 import { BundleError, readBundle } from './bundle.ts';
+import { hostFunctions } from './functions.ts';
 
 const entrypoint = 'http/allow';
 /** Of 64 KiB each. The library starts with five. */
@@ -19,19 +20,20 @@ const offered: ReadonlySet<string> = new Set([
   'yaml.is_valid',
   'yaml.marshal',
   'yaml.unmarshal',
+  ...Object.keys(hostFunctions),
 ]);
 
 /** What `data.http.allow` is for that input; undefined when the policy does not define it. Throws when it fails. */
 export type Policy = (input: object) => unknown;
 
-/** Rejects with a BundleError when the bundle is no such policy. */
+/** Rejects with a BundleError when the bundle is not a usable policy. */
 export async function loadPolicy(bytes: Buffer): Promise<Policy> {
   const { module, data } = readBundle(bytes);
   // The name of an export. Without it the library would complain on the console.
   if (!module.includes('opa_wasm_abi_version')) {
-    throw new BundleError('the module is no policy; build one with `opa build -t wasm`');
+    throw new BundleError('the WebAssembly module is not an OPA policy; build one with `opa build -t wasm`');
   }
-  // Its types do not know that this is where it has everything.
+  // The types of the library lack its default export.
   const { default: library } = (await import('@open-policy-agent/opa-wasm')) as unknown as {
     readonly default: Library;
   };
@@ -39,10 +41,11 @@ export async function loadPolicy(bytes: Buffer): Promise<Policy> {
   try {
     const compiled = await engine.compile(withFuel(module, fuel));
     for (const name of functionsOf(compiled)) {
-      if (!offered.has(name)) throw new BundleError(`the policy uses \`${name}\`, which the gateway does not offer`);
+      if (!offered.has(name))
+        throw new BundleError(`the policy uses \`${name}\`, which is not supported; rewrite the rule without it`);
     }
     const open = (): LoadedPolicy => {
-      const opened = library.loadPolicySync(compiled, { ...memory });
+      const opened = library.loadPolicySync(compiled, { ...memory }, hostFunctions);
       if (data !== null) {
         fill(opened, data.length);
         opened.setData(new Uint8Array(data).buffer);
@@ -59,7 +62,7 @@ export async function loadPolicy(bytes: Buffer): Promise<Policy> {
     return (input) => {
       const text = encoder.encode(JSON.stringify(input));
       const asked = policy ?? open();
-      // One that has failed may have left anything in its memory.
+      // After a failure the memory of the instance is undefined, so it is replaced.
       policy = null;
       fill(asked, text.length);
       const answers = asked.evaluate(text.buffer, entrypoint) as readonly { readonly result: unknown }[];
@@ -73,7 +76,7 @@ export async function loadPolicy(bytes: Buffer): Promise<Policy> {
   }
 }
 
-/** What of WebAssembly is used here; Node's types do not have it. */
+/** The parts of WebAssembly that are used here, which Node's types lack. */
 interface Engine {
   compile(module: Uint8Array): Promise<Module>;
   readonly Instance: new (module: Module, imports: object) => { readonly exports: Exports };
@@ -90,11 +93,11 @@ function fill({ wasmInstance }: LoadedPolicy, bytes: number): void {
   (exports[fuelName] as { value: number }).value = fuel + fuelPerByte * bytes;
 }
 
-/** Names of the functions that the policy expects from its host. It says the same whenever it is asked first of all. */
+/** Names of the functions that the policy expects from its host. */
 function functionsOf(module: Module): string[] {
   const ownMemory = new engine.Memory(memory);
   const missing = (): never => {
-    throw new Error('it calls its host too early');
+    throw new Error('it calls a host function during initialization');
   };
   const names = ['opa_abort', 'opa_println', ...[0, 1, 2, 3, 4].map((count) => `opa_builtin${count}`)];
   const env = { memory: ownMemory, ...Object.fromEntries(names.map((name) => [name, missing])) };
@@ -108,6 +111,6 @@ function functionsOf(module: Module): string[] {
 export function reasonOf(error: unknown): string {
   if (typeof error === 'string') return error;
   const { message } = (error ?? {}) as { readonly message?: unknown };
-  if (message === 'unreachable') return 'it took too many steps, or more memory than it may';
+  if (message === 'unreachable') return 'it took too many steps or too much memory';
   return typeof message === 'string' ? message : 'unknown error';
 }

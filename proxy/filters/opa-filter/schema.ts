@@ -11,7 +11,7 @@ const spec = z.strictObject({
   readBody: flag('Lets the policy see the request body, of up to 4 MiB.').default(false),
   policy: sourced(
     requiredText(
-      'Policy of package `http` with a rule `allow`, compiled by `opa build -t wasm -e http/allow`. Name the bundle with `valueFrom`.',
+      'Rego policy of package `http` with a rule `allow`. `valueFrom` may also refer to a bundle from `opa build -t wasm -e http/allow`.',
       262_144,
     ),
     { secrets: true },
@@ -27,9 +27,5 @@ export const opaFilterSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
-  check: ({ policy }) => (typeof policy === 'string' ? [['policy', notCompiled]] : []),
+  regoField: 'policy',
 });
-
-const notCompiled =
-  'Rego text must be compiled first: run `opa build -t wasm -e http/allow policy.rego`, ' +
-  'put bundle.tar.gz into a ConfigMap, and name it with `valueFrom`';

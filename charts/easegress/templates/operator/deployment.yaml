@@ -77,6 +77,15 @@ spec:
             {{- if (.Values.references).configMaps }}
             - --config-maps=true
             {{- end }}
+            {{- if (.Values.customFilters).enabled }}
+            {{- if not (.Values.references).configMaps }}
+            {{- fail "customFilters.enabled: modules are read from ConfigMaps; also set references.configMaps: true" }}
+            {{- end }}
+            {{- if and .Values.watchNamespaces (not (has $namespace .Values.watchNamespaces)) }}
+            {{- fail (printf "customFilters.enabled: modules are read from namespace %s; add it to watchNamespaces" $namespace) }}
+            {{- end }}
+            - --custom-filters-from={{ $namespace }}
+            {{- end }}
             {{- with .Values.defaultCertificate }}
             - --default-certificate={{ . }}
             {{- end }}

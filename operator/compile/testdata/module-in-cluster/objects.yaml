@@ -1,4 +1,4 @@
-# proves: a filter that runs a module is refused in a cluster, whoever creates it; any result may be in `jumpIf`.
+# proves: a module in a file is refused in a cluster, whoever creates it; any result may be in `jumpIf`.
 kind: Pipeline
 metadata: {name: own}
 spec:

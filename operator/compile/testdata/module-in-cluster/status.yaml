@@ -6,5 +6,5 @@ Pipeline/default/own:
   conditions: Accepted, ResolvedRefs False ValueNotFound, Programmed False Refused
   findings:
     - >-
-      error ValueNotFound spec.filters[0].module: modules are not loaded in a cluster, so the pipeline answers 503;
-      let a server behind a `Proxy` do this
+      error ValueNotFound spec.filters[0].module: files can only be named in a folder of manifests, so the pipeline
+      answers 503; put the module into a ConfigMap in the operator's namespace, and refer to it with `valueFrom`

@@ -1,0 +1,3 @@
+listener/default/*:80:
+  from: Fleet//default
+  port: 80

@@ -1,0 +1,161 @@
+// Adds compiled Rego policies to a source of objects, because compile is pure and cannot run a program. A changed object is
+// held back until its policies are compiled, so that both take effect together.
+//
+//   inner source ──▶ policy index ──▶ opa build, two at a time ──▶ compiled policies and the events that waited for them
+
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { fileEvent } from '../named-files.ts';
+import type { ObjectEvent, ObjectSource } from '../object-event.ts';
+import { buildRego } from './opa-build.ts';
+import { PolicyIndex, type PolicyUse } from './policy-index.ts';
+
+type Listener = (events: readonly ObjectEvent[]) => void;
+
+/** Which changes wait for a policy. An edit of a file takes effect as a whole, but a tenant must not delay others. */
+type Hold = 'all changes' | 'affected objects';
+
+const concurrency = 2;
+/** The initial sync waits this long for policies. */
+const initialWaitMs = 30_000;
+const firstRetryMs = 5000;
+const lastRetryMs = 300_000;
+
+export function withCompiledPolicies(inner: ObjectSource, hold: Hold): ObjectSource {
+  return new CompilingSource(inner, hold);
+}
+
+/** The same once, for commands. For objects of a cluster it is no error if `opa` cannot be run on this machine. */
+export async function compilePolicies(objects: readonly RawObject[], ofCluster: boolean): Promise<ObjectEvent[]> {
+  const index = new PolicyIndex();
+  index.apply(objects.map((object) => ({ type: 'upsert', object })));
+  const events: ObjectEvent[] = [];
+  for (const { key, base64 } of new Map(index.uses().map((use) => [use.key.name, use])).values()) {
+    const { result, retry } = await buildRego(Buffer.from(base64, 'base64'));
+    if (!retry || !ofCluster) events.push(fileEvent(key, result));
+  }
+  return events;
+}
+
+interface Job extends Pick<PolicyUse, 'key' | 'base64'> {
+  /** Finished ones. */
+  attempts: number;
+  retryTimer?: NodeJS.Timeout;
+}
+
+class CompilingSource implements ObjectSource {
+  private readonly inner: ObjectSource;
+  private readonly hold: Hold;
+  private readonly index = new PolicyIndex();
+  /** By name of the compiled policy. */
+  private readonly jobs = new Map<string, Job>();
+  private readonly queue = new Set<Job>();
+  private readonly running = new Set<Promise<void>>();
+  /** The latest event of each object that waits. Other events are their own keys. */
+  private readonly held = new Map<string | ObjectEvent, ObjectEvent>();
+  private readonly ended = new AbortController();
+  private readonly synced = Promise.withResolvers<void>();
+  private waitingObjects: ReadonlySet<unknown> = new Set();
+  private overdue = false;
+  private listener: Listener = () => {};
+
+  constructor(inner: ObjectSource, hold: Hold) {
+    this.inner = inner;
+    this.hold = hold;
+  }
+
+  async start(listener: Listener): Promise<void> {
+    this.listener = listener;
+    await this.inner.start((events) => this.take(events));
+    if (this.held.size === 0) return;
+    const timer = setTimeout(() => {
+      // Proxies keep their version of a pipeline whose policy is not compiled, but would remove one that is absent.
+      this.overdue = true;
+      this.release([]);
+      this.overdue = false;
+    }, initialWaitMs);
+    await this.synced.promise;
+    clearTimeout(timer);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.ended.abort();
+    this.synced.resolve();
+    for (const job of this.jobs.values()) clearTimeout(job.retryTimer);
+    await this.inner[Symbol.asyncDispose]();
+    await Promise.all(this.running);
+  }
+
+  private take(events: readonly ObjectEvent[]): void {
+    this.release(this.index.apply(events) ? [...events, ...this.plan()] : events);
+  }
+
+  /** Starts builds for new policies. Returns the removals of those that are no longer used. */
+  private plan(): ObjectEvent[] {
+    const uses = this.index.uses();
+    const waiting = new Set<string>();
+    for (const { key, base64, objects } of uses) {
+      const job = this.jobs.get(key.name) ?? { key, base64, attempts: 0 };
+      if (!this.jobs.has(key.name)) this.queue.add(job);
+      this.jobs.set(key.name, job);
+      if (job.attempts === 0) for (const object of objects) waiting.add(object);
+    }
+    this.waitingObjects = waiting;
+    const used = new Set(uses.map(({ key }) => key.name));
+    // The served version of an object that waits still needs its policy.
+    const unused = [...this.jobs.values()].filter(
+      ({ key, attempts }) => !used.has(key.name) && (attempts === 0 || waiting.size === 0),
+    );
+    for (const job of unused) {
+      clearTimeout(job.retryTimer);
+      this.queue.delete(job);
+      this.jobs.delete(job.key.name);
+    }
+    this.startBuilds();
+    return unused.map(({ key }) => ({ type: 'delete', key }));
+  }
+
+  private startBuilds(): void {
+    for (const job of this.queue) {
+      if (this.running.size >= concurrency || this.ended.signal.aborted) return;
+      this.queue.delete(job);
+      const build = this.build(job).finally(() => {
+        this.running.delete(build);
+        this.startBuilds();
+      });
+      this.running.add(build);
+    }
+  }
+
+  private async build(job: Job): Promise<void> {
+    const { result, retry } = await buildRego(Buffer.from(job.base64, 'base64'), this.ended.signal);
+    if (this.ended.signal.aborted || this.jobs.get(job.key.name) !== job) return;
+    const again = (): void => {
+      this.queue.add(job);
+      this.startBuilds();
+    };
+    if (retry) job.retryTimer = setTimeout(again, Math.min(firstRetryMs * 2 ** job.attempts, lastRetryMs));
+    job.attempts++;
+    this.release([fileEvent(job.key, result), ...this.plan()]);
+  }
+
+  /** Passes on the held and new events that need not wait. */
+  private release(events: readonly ObjectEvent[]): void {
+    const isBusy = this.waitingObjects.size > 0 && !this.overdue;
+    if (!isBusy && this.held.size === 0) return this.tell(events);
+    for (const event of events) {
+      const subject = event.type === 'upsert' ? event.object : event.type === 'delete' ? event.key : null;
+      this.held.set(subject === null ? event : keyOf(subject), event);
+    }
+    if (isBusy && this.hold === 'all changes') return;
+    const ready = [...this.held].filter(
+      ([key, { type }]) => !isBusy || (type !== 'synced' && !this.waitingObjects.has(key)),
+    );
+    for (const [key] of ready) this.held.delete(key);
+    if (ready.length > 0) this.tell(ready.map(([, event]) => event));
+  }
+
+  private tell(events: readonly ObjectEvent[]): void {
+    this.listener(events);
+    if (events.some(({ type }) => type === 'synced')) this.synced.resolve();
+  }
+}

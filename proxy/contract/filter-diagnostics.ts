@@ -1,0 +1,26 @@
+// The part of the catalogue (diagnostics.ts) about the values and the code that filters use.
+
+export const filterDiagnostics = {
+  ValueNotFound: {
+    severity: 'error',
+    title: 'Value of a filter not found',
+    cause:
+      'A filter refers to a Secret, a ConfigMap or a file that does not exist, cannot be read, or does not have the key.',
+    remedy: 'Create what the message names, or correct the name. Until then the pipeline answers 503.',
+  },
+  ModuleNotAllowed: {
+    severity: 'error',
+    title: 'Module of a filter is not allowed',
+    cause:
+      "A module runs with all rights of the gateway. In a cluster, custom filters must be enabled, and the module must be in a ConfigMap in the operator's namespace.",
+    remedy:
+      'Ask the administrator of the gateway to set `customFilters.enabled: true` in the chart and to install the module. Until then the pipeline answers 503.',
+  },
+  PolicyNotCompiled: {
+    severity: 'error',
+    title: 'Rego policy cannot be compiled',
+    cause: 'The policy has an error, or the operator cannot run the `opa` program.',
+    remedy:
+      'Correct the policy, or install `opa`. Until then, running proxies keep the previous version of the pipeline, and others answer 503.',
+  },
+} as const;
