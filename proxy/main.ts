@@ -23,6 +23,7 @@ import {
   describeRequest,
 } from '#proxy/runtime/debug.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
+import { manageCache } from '#proxy/runtime/cache.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import type { AccessLogFormat } from '#proxy/records/observer.ts';
@@ -84,6 +85,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   taken = () => runtime.notReady();
   registerMetrics(metrics, serving);
   registerTlsMetrics(metrics, serving.series);
+  run.use(manageCache(serving, { log, metrics }));
   run.use(watchDescriptors({ log, clients: serving.clients }));
   admin.debug('units', (query) => describeUnits(runtime, query));
   admin.debug('fleet', () => runtime.fleet.states());

@@ -96,6 +96,10 @@ export const proxySettingsSchema = z.strictObject({
   memoryShare: numberField(1, 100)
     .prefault('25')
     .describe('percentage of --memory-budget that one client address may use; above it its requests are refused'),
+  cacheSize: numberField(0, 16_384)
+    .prefault('0')
+    .transform((mebibytes) => mebibytes * 1024 * 1024)
+    .describe('memory for cached responses of all pipelines, in MiB; 0: 256, or less under a memory limit'),
   upstreamIdle: durationField().prefault('5m').describe('idle timeout while streaming a response; 0s disables it'),
   withdrawnIdle: durationField()
     .prefault('30s')

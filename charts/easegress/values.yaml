@@ -274,6 +274,9 @@ proxy:
   # Data threads. 0: the main thread serves requests. -1: one less than limits.cpu, or without that limit as many as
   # requests.cpu, at least two. Other CPUs of the node are left to others, and each thread uses 45 MB even when idle.
   threads: -1
+  # Memory for cached responses in each proxy, in MiB; only used by pools with memoryCache. 0: 256, or an eighth of
+  # limits.memory if that is less.
+  cacheSize: 0
   # Log level: error, warn, info or debug.
   logLevel: info
   # Log format: json or text.

@@ -36,7 +36,13 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/listeners': { rooms: ['proxy/exchange', 'proxy/http', 'proxy/http1', 'proxy/http2', ...contract] },
   'proxy/router': { rooms: ['proxy/exchange', ...contract] },
   'proxy/pipeline': {
-    rooms: ['proxy/exchange', 'proxy/upstream/outbound.ts', 'proxy/upstream/upstream.ts', ...contract],
+    rooms: [
+      'proxy/cache/store.ts',
+      'proxy/exchange',
+      'proxy/upstream/outbound.ts',
+      'proxy/upstream/upstream.ts',
+      ...contract,
+    ],
     packages: ['zod'],
   },
   'proxy/upstream': {
@@ -50,9 +56,22 @@ export const rooms: Readonly<Record<string, Room>> = {
     ],
   },
   'proxy/compression': { rooms: ['proxy/exchange', 'proxy/pipeline/content-fields.ts'] },
+  // The HTTP cache: its rules, and the store that the threads of a proxy share.
+  'proxy/cache': {
+    rooms: [
+      'proxy/exchange',
+      'proxy/filters/memory-cache-schema.ts',
+      'proxy/pipeline',
+      'proxy/upstream/logins.ts',
+      'proxy/upstream/upstream.ts',
+      ...contract,
+    ],
+    packages: ['lru-cache'],
+  },
   // Of a filter: its own folder, the shared matcher, and contract types.
   'proxy/filters': {
     rooms: [
+      'proxy/cache/pool-cache.ts',
       'proxy/compression',
       'proxy/exchange',
       'proxy/jwt',
@@ -95,11 +114,19 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/records': { rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', ...contract] },
   // Data threads, what the main thread tells them, and the memory that they share.
   'proxy/threads': {
-    rooms: ['proxy/exchange', 'proxy/listeners', 'proxy/process', 'proxy/sources/unit-blocks.ts', ...contract],
+    rooms: [
+      'proxy/cache/memory.ts',
+      'proxy/exchange',
+      'proxy/listeners',
+      'proxy/process',
+      'proxy/sources/unit-blocks.ts',
+      ...contract,
+    ],
   },
   // What a data thread builds from units and serves with.
   'proxy/data-plane': {
     rooms: [
+      'proxy/cache',
       'proxy/exchange',
       'proxy/filters/index.ts',
       'proxy/http',
@@ -117,6 +144,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // The main thread of a proxy: takes changes, plans them, and has the data threads carry them out.
   'proxy/runtime': {
     rooms: [
+      'proxy/cache/manager.ts',
       'proxy/data-plane',
       'proxy/exchange',
       'proxy/filters/index.ts',

@@ -10,6 +10,8 @@ import { longestHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { maxEffort, maxPatternLength } from '#proxy/primitives/regexp.ts';
+import { defaultEntryBytes } from '#proxy/cache/policy.ts';
+import { defaultCacheBytes } from '#proxy/runtime/cache.ts';
 import { mostBytes } from '#proxy/process/memory-room.ts';
 import { defaultMaxBody } from '#proxy/requests/request-run.ts';
 import { proxySettingsSchema } from '#proxy/settings.ts';
@@ -252,6 +254,18 @@ function connections(): Row[] {
 
 function processes(): Row[] {
   return [
+    [
+      'cached responses of a proxy',
+      `${size(defaultCacheBytes)}, or an eighth of the container's memory limit if that is less`,
+      '`--cache-size`',
+      'responses that were not used recently are removed; `easegress_cache_evictions_total`',
+    ],
+    [
+      'one cached response',
+      `${size(defaultEntryBytes)}, and at most a sixteenth of the cache`,
+      '`memoryCache.maxEntryBytes`',
+      'the response is forwarded but not stored',
+    ],
     [
       'memory for clients per data thread',
       `${size(mostBytes)}, or its share of an eighth of the container's memory limit if that is less`,

@@ -97,6 +97,7 @@ const rules: Readonly<Record<string, Json>> = {
   'proxy.service.ipFamilies': { type: 'array', maxItems: 2, items: oneOf('IPv4', 'IPv6') },
   'proxy.dnsPolicy': oneOf('', 'ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'),
   'proxy.threads': number(-1, 256),
+  'proxy.cacheSize': number(0, 16_384),
   'proxy.accessLog': oneOf('stdout', 'off'),
   'proxy.accessLogFormat': oneOf('', 'text', 'json'),
   'proxy.trustedPeers': texts(cidr),

@@ -217,10 +217,10 @@ describe('HTTPServer says what is wrong:', () => {
         backend: '',
         backendPool: {
           servers: [{ url: 'http://a' }],
-          memoryCache: { expiration: '1s', maxEntryBytes: 1, codes: [200], methods: ['GET'] },
+          spanName: 'a',
         },
       }),
-      `NotYetActive ${here}.backendPool.memoryCache`,
+      `NotYetActive ${here}.backendPool.spanName`,
     ],
     [
       'a span name',

@@ -96,12 +96,6 @@ describe('Pipeline says what is wrong:', () => {
       `InvalidField ${entry}.pools[0].filter.headers.X-A`,
       '`exact`',
     ],
-    [
-      'a cache',
-      pool({ memoryCache: { expiration: '1s', maxEntryBytes: 1, codes: [200], methods: ['GET'] } }),
-      `NotYetActive ${entry}.pools[0].memoryCache`,
-      'no effect',
-    ],
     ['a span name', pool({ spanName: 'a' }), `NotYetActive ${entry}.pools[0].spanName`],
     ['a slip in what checks servers', proxy({ mtsl: {} }), `UnknownProtectingField ${entry}.mtsl`, '`mtls`'],
     ['a half certificate', proxy({ mtls: { certBase64: 'YQ==' } }), `InvalidField ${entry}.mtls`, '`keyBase64`'],
@@ -252,6 +246,6 @@ describe('a filter of a kind that is not supported yet', () => {
 });
 
 it('names no field that has no effect yet', () => {
-  const [field = ''] = findingsOf('Pipeline', pool({ memoryCachee: {} }));
-  expect(field).toMatch(/the similar `memoryCache` is not supported yet$/);
+  const [field = ''] = findingsOf('Pipeline', pool({ spanNamee: {} }));
+  expect(field).toMatch(/the similar `spanName` is not supported yet$/);
 });

@@ -43,6 +43,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly untrusted: 'yes' | 'no';
   readonly since: string;
   readonly inactive: readonly InactiveField[];
+  /** It may authenticate clients or tell the server who they are. Caches treat all requests of its routes as personal. */
+  readonly identifies?: true;
   /** Finds the pools of a valid spec; compile turns each into an upstream unit and empties its place. */
   readonly pools?: (spec: z.infer<S>) => PoolUse[];
   /**

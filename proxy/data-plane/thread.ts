@@ -3,6 +3,8 @@
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
+import type { CacheMemory } from '#proxy/cache/memory.ts';
+import { CacheStore } from '#proxy/cache/store.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
@@ -65,6 +67,7 @@ export interface ThreadStart {
   readonly limits?: Partial<ConnectionLimits>;
   readonly firstPage: SharedArrayBuffer;
   readonly arena: SharedArrayBuffer;
+  readonly cache: CacheMemory;
   /** Connection counters per client, shared by all threads. */
   readonly addresses: SharedArrayBuffer;
   /** Connection counter of all clients, shared by all threads. */
@@ -81,6 +84,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const log = logTo((level, fields, message) => answer({ type: 'log', level, fields: plain(fields), message }));
   const series = new SeriesPages(start.firstPage);
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'no room for shared counters'));
+  const cache = new CacheStore(start.cache, start.index);
   const writer = openLog(start.accessLog, series, log);
   const observer = createObserver(series, writer, start.accessLogFormat);
   const clock = { now: () => performance.now(), timer: runLater };
@@ -110,6 +114,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
     },
     pipeline: {
       filters,
+      cache,
       now: processNow,
       random: Math.random,
       timer: runLater,
@@ -146,6 +151,10 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   return {
     ...bound(plane),
     tickets: (secret) => tls.takeSecret(secret),
+    cacheSegments(segments) {
+      cache.replaceSegments(segments);
+      trimHeap();
+    },
     reopenLog: () => writer?.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);

@@ -6,6 +6,7 @@
 //                                 ├─▶ error ─▶ answer with its status, result by who is to blame
 //                                 └── client gone ─▶ cancel, clientError (noted as given up; no fault of the upstream)
 
+import type { PoolCache } from '#proxy/cache/pool-cache.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -35,6 +36,7 @@ export interface CompiledPool {
   readonly takes: RequestTest | null;
   /** By status: 1 = a failure. */
   readonly failureCodes: Uint8Array;
+  readonly cache?: PoolCache | undefined;
 }
 
 /** One main pool and any number of candidates. */
@@ -47,6 +49,10 @@ export class Pools<P extends Pick<CompiledPool, 'takes'>> {
     if (main === undefined) throw new Error('no pool is without `filter`');
     this.main = main;
     this.candidates = pools.length === 1 ? none : pools.filter((pool) => pool.takes !== null);
+  }
+
+  some(test: (pool: P) => boolean): boolean {
+    return test(this.main) || this.candidates.some(test);
   }
 
   choose(request: PipelineRequest, ctx: RequestContext): P {
@@ -88,7 +94,7 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
     // A later node, or another attempt, may send it again.
     this.ctx.keepBody(request);
     // The outcome, and with it the end of this node, may come before send() returns.
-    this.call = this.pool.upstream.send(request, this);
+    this.call = this.pool.cache?.send(this.ctx, request, this) ?? this.pool.upstream.send(request, this);
     return this.turn;
   }
 
@@ -111,8 +117,12 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
   }
 
   head(head: ResponseHead, body: Body | null): void {
-    const { ctx } = this;
     this.note(head.status, null);
+    this.respond(head, body);
+  }
+
+  respond(head: ResponseHead, body: Body | null): void {
+    const { ctx } = this;
     ctx.response = new UpstreamResponse(head, body, baseOf(ctx.response));
     this.turn.complete(this.resultOf(head));
   }

@@ -1,5 +1,6 @@
 // What a filter may use, made of the parts of the runtime that pipelines are built with.
 
+import type { CacheStore } from '#proxy/cache/store.ts';
 import { eventSeries } from '#proxy/contract/filter-schema.ts';
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import { withoutSecrets } from '#proxy/primitives/redact.ts';
@@ -28,6 +29,7 @@ export interface ScopeKit extends BackgroundKit {
   /** As FilterScope has it. */
   readonly fileRoots?: readonly string[] | null;
   readonly isShared?: boolean;
+  readonly cache?: CacheStore;
   /** `outside`: for a tenant, see ConnectPolicy. */
   readonly forwarder?: (name: string, settings: ForwarderSettings, outside: boolean) => Forwarder;
 }
@@ -155,6 +157,12 @@ export class BuiltScope implements FilterScope {
 
   sharedByAll(key: string, slots: number): Int32Array {
     return this.counters(key, slots);
+  }
+
+  cacheStore(): CacheStore {
+    const store = this.kit?.cache;
+    if (store === undefined) throw new Error('there is no cache here');
+    return store;
   }
 
   count(event: string): void {

@@ -10,6 +10,7 @@ import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Exchange, Peer, RepeatableBody } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { repeatable } from '#proxy/exchange/repeatable-body.ts';
+import type { Arrival } from './arrival.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type { AbortListener, PipelineRequest, PipelineResponse, RequestContext, UpstreamNote } from './filter.ts';
 import { misuse } from './misuse.ts';
@@ -52,6 +53,8 @@ export class Context implements RequestContext {
   pathPrefix = '';
   /** Set by the request path. */
   maxBodySize = -1;
+  /** Set by the request path. */
+  arrival: Arrival | null = null;
   namespace: string = defaultNamespace;
   aborted: ProxyError | null = null;
   /** Why the answer is not the upstream's; the last fail() counts. */
@@ -212,6 +215,7 @@ export class Context implements RequestContext {
     const { peer, startedAt } = this.origin;
     const branch = new Context(null, { peer, startedAt, inform() {} }, this.realIp);
     branch.requestId = this.requestId;
+    branch.arrival = this.arrival;
     branch.dataFields = this.data;
     const { requests, responses } = this;
     for (const [namespace, request] of requests) {

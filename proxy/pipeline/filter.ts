@@ -5,6 +5,7 @@
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
 import type { z } from 'zod';
+import type { CacheStore } from '#proxy/cache/store.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -13,6 +14,7 @@ import type { HasStates } from '#proxy/contract/live-state.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
+import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
 import type { TraceContext } from './trace-context.ts';
 
@@ -74,6 +76,8 @@ export interface RequestContext {
   /** `data.PIPELINE` is the pipeline's data. */
   readonly data: Record<string, unknown>;
   readonly peer: Peer;
+  /** Null unless a filter on the route `caches`. */
+  readonly arrival: Arrival | null;
   /** The client's address after trusted forwarding headers. */
   readonly realIp: string;
   /** As the access log and upstreams know it; `` when requests have none. */
@@ -158,6 +162,8 @@ export interface FilterScope {
   shared(key: string, slots: number): Int32Array;
   /** The same, but for all filters together: what they keep there is told apart by their `id`. */
   sharedByAll(key: string, slots: number): Int32Array;
+  /** The response cache of the proxy. Only while `create` runs. */
+  cacheStore(): CacheStore;
 }
 
 export interface FilterInstance extends HasStates {
@@ -169,6 +175,8 @@ export interface FilterInstance extends HasStates {
   dispose?(): void;
   /** Takes CONNECT requests, which pipelines without such a filter never get. */
   readonly connects?: true;
+  /** It caches responses, and needs `ctx.arrival`. */
+  readonly caches?: boolean;
 }
 
 export interface FilterDefinition<S extends z.ZodObject = z.ZodObject> {

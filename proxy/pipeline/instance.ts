@@ -34,12 +34,18 @@ export interface PipelineParts {
   readonly filters: readonly HeldFilter[];
   readonly data: Readonly<Record<string, unknown>>;
   readonly now: () => number;
+  /** As in PipelineTraits; absent for branches. */
+  readonly hash?: string;
+  readonly identifies?: boolean;
 }
 
 export class PipelineInstance implements RunningFlow {
   readonly name: string;
   readonly title: string;
   readonly data: Readonly<Record<string, unknown>>;
+  readonly hash: string;
+  readonly identifies: boolean;
+  readonly caches: boolean;
   /** For the instance that comes after this one. */
   readonly filters: readonly HeldFilter[];
   private readonly nodes: readonly FlowNode[];
@@ -51,6 +57,9 @@ export class PipelineInstance implements RunningFlow {
     this.title = parts.title;
     this.data = parts.data;
     this.filters = parts.filters;
+    this.hash = parts.hash ?? '';
+    this.identifies = parts.identifies ?? false;
+    this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.nodes = parts.nodes;
     this.now = parts.now;
   }

@@ -46,6 +46,8 @@ export function preparePipeline(
     const pipeline = { name: unit.name, title: content.title, data, now: kit.now };
     return new PipelineInstance({
       ...pipeline,
+      hash: unit.hash,
+      identifies: filters.some(({ kind }) => kit.filters.get(kind)?.schema.identifies === true),
       nodes: buildNodes(flow, { schemas, held, timer: kit.timer, pipeline }),
       // Just as long as it has to be.
       filters: filters.slice(),

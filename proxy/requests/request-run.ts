@@ -10,6 +10,7 @@ import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/exchange/er
 import type { Exchange, Outcome, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { grpcAnswer, isGrpc, readTimeout } from '#proxy/exchange/grpc.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
 import { Context, type FlowEnd } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse, UpstreamNote } from '#proxy/pipeline/filter.ts';
 import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/limited-body.ts';
@@ -43,6 +44,7 @@ export class RequestRun {
 
   private owner = '';
   private rule = '';
+  private settersKey = '';
   private pathIndex = -1;
   private pathPrefix = '';
   private accessLogFormat = '';
@@ -54,6 +56,7 @@ export class RequestRun {
   private fallthrough: Fallthrough | null = null;
   private stage: 'before' | 'main' | 'after' = 'before';
   private ctx: Context | null = null;
+  private arrival: Arrival | null = null;
   private answered = false;
   private over = false;
   /** The protocol that the request asks to upgrade to. */
@@ -86,6 +89,7 @@ export class RequestRun {
     const { owner, rule, path } = match;
     this.owner = owner?.name ?? '';
     this.rule = rule?.name ?? '';
+    this.settersKey = path?.settersKey ?? '';
     this.pathIndex = path?.index ?? -1;
     this.pathPrefix = path?.prefix ?? '';
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
@@ -110,6 +114,9 @@ export class RequestRun {
     this.fallthrough = fallthrough;
     before?.retain();
     after?.retain();
+    if (main.caches || before?.caches === true || after?.caches === true) {
+      this.arrival = arrivalOf(this.exchange, `${this.owner} ${this.settersKey}`, [before, main, after]);
+    }
     return true;
   }
 
@@ -153,6 +160,7 @@ export class RequestRun {
     this.ctx.requestId = this.requestId;
     this.ctx.pathPrefix = this.pathPrefix;
     this.ctx.maxBodySize = limit;
+    this.ctx.arrival = this.arrival;
     if (this.before === null) this.runStage('main', this.main);
     else this.runStage('before', this.before);
   }

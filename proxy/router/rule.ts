@@ -35,6 +35,8 @@ export interface CompiledPath<T = unknown> {
   /** 0 = the owner's; negative = no limit. */
   readonly clientMaxBodySize: number;
   readonly setters: readonly HeaderSetter[];
+  /** Same for paths that set the same headers. */
+  readonly settersKey: string;
 }
 
 /** A path under the RadixTree semantics. */
@@ -159,6 +161,7 @@ function compilePath<T>(
     slot: content.pipeline === null ? null : slot(content.pipeline),
     redirect: content.redirect ?? null,
     clientMaxBodySize: content.clientMaxBodySize,
+    settersKey: Object.keys(content.setHeaders).length === 0 ? '' : JSON.stringify(content.setHeaders),
     setters: compileHeaderSetters(content.setHeaders),
     rewriteTarget,
     index,

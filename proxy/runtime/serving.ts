@@ -2,6 +2,7 @@
 
 import { lookup } from 'node:dns/promises';
 import { closeSync, openSync } from 'node:fs';
+import { CacheManager } from '#proxy/cache/manager.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { clientsFor, descriptorLimit } from '#proxy/process/descriptors.ts';
 import { memoryFor, memoryLimit } from '#proxy/process/memory-room.ts';
@@ -16,6 +17,7 @@ import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { createResolver } from '#proxy/upstream/resolver.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { AccessLogFormat } from '#proxy/records/observer.ts';
+import { cacheBytesFor } from './cache.ts';
 import { shareFigures } from './fleet-figures.ts';
 import { poolStates } from './pool-reports.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
@@ -42,6 +44,8 @@ export interface ServingSettings {
   /** Bytes for each data thread; 0 = by the memory limit of the process, absent = any number. */
   readonly memoryBudget?: number;
   readonly memoryShare?: number;
+  /** Bytes; 0 or absent selects the default. */
+  readonly cacheSize?: number;
   readonly restrictUpstreams: boolean;
   readonly allowUpstreams: readonly string[];
   readonly refuseUpstreams?: readonly string[];
@@ -63,6 +67,7 @@ export interface ServingSettings {
 export interface Serving {
   readonly runtime: Runtime;
   readonly series: SeriesTable;
+  readonly cache: CacheManager;
   /** Connections of clients that the process has room for. */
   readonly clients: ClientPlaces;
 }
@@ -93,6 +98,7 @@ export async function startServing(
   const { memoryBudget: stated } = settings;
   const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
   const maxClients = clientsFor(descriptorLimit(), count, log);
+  const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
   const runtime = await createRuntime(settings, {
     log,
     now,
@@ -111,6 +117,7 @@ export async function startServing(
         graceMs: settings.grace,
         firstPage: series.pages(index)[0] as SharedArrayBuffer,
         arena: memory.arena,
+        cache: cache.memory,
         addresses: memory.addresses,
         clients: memory.clients,
         maxClients,
@@ -129,6 +136,7 @@ export async function startServing(
         lost: (index) => {
           memory.forgetThread(index);
           pools.threadLost(index);
+          cache.forgetThread(index);
         },
         ejected: (upstream, ejection) => pools.ejected(upstream, ejection),
         nameEvent: (name, event, text) => series.nameEvent(name, event, text),
@@ -138,7 +146,7 @@ export async function startServing(
   });
   runtime.states.add(() => poolStates(runtime.pools, now()));
   shareFigures(runtime, series, now);
-  return { runtime, series, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
+  return { runtime, series, cache, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
 }
 
 /** A place that never works is told at the start; one that fails later costs lines, not the process. */

@@ -3,6 +3,7 @@
 
 import { measure } from './measure.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
+import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection } from '#proxy/contract/messages.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -26,6 +27,7 @@ export interface DataPlane {
   states(): readonly UnitState[];
   /** The fleet's secret of session tickets. */
   tickets(secret: TicketSecret): void;
+  cacheSegments?(segments: readonly Segment[]): void;
   /** The file of the access log was moved away. */
   reopenLog(): void;
   /** Goes on accepting for `graceMs`, then lets requests end; resolves when none is left: what is there at the deadline is cut. */
@@ -69,6 +71,9 @@ export function hostDataPlane(
         return;
       case 'tickets':
         plane.tickets(message.secret);
+        return;
+      case 'cacheSegments':
+        plane.cacheSegments?.(message.segments);
         return;
       case 'reopenLog':
         plane.reopenLog();

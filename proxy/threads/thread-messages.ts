@@ -11,6 +11,7 @@
 //                       ◀───  drained{cut}
 
 import type { UnitState } from '#proxy/contract/live-state.ts';
+import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -70,6 +71,8 @@ export type ToThread =
   | { type: 'resolved'; names: ResolvedNames }
   | { type: 'servers'; news: ServerNews }
   | { type: 'tickets'; secret: TicketSecret }
+  /** The cache has shrunk. */
+  | { type: 'cacheSegments'; segments: readonly Segment[] }
   /** These units' slots go to others. */
   | { type: 'releaseSeries'; names: readonly string[] }
   /** Somebody moved the file of the access log away. */

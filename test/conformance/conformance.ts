@@ -6,6 +6,7 @@
 import { parseArgs } from 'node:util';
 import { abuse } from './abuse/run.ts';
 import { autobahn } from './autobahn/run.ts';
+import { cacheTests } from './cache-tests/run.ts';
 import { grpcInterop, grpcInteropTls } from './grpc-interop/run.ts';
 import { h2spec, h2specTls } from './h2spec/run.ts';
 import { http, httpJudges } from './http/run.ts';
@@ -29,6 +30,7 @@ const suites: readonly Suite[] = [
   slowhttptest,
   promtool,
   wycheproof,
+  cacheTests,
   abuse,
 ];
 

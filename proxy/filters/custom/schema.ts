@@ -38,6 +38,7 @@ export const customSchema = defineFilterSchema({
   answers: ['responded'],
   runsModule: true,
   status: 'beta',
+  identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],

@@ -5,7 +5,7 @@ import { type FileHandle } from 'node:fs/promises';
 import { read } from 'node:fs';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
-import type { Range } from './ranges.ts';
+import type { Range } from '#proxy/exchange/ranges.ts';
 
 export type Piece = Buffer | Range;
 

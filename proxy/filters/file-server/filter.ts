@@ -20,7 +20,7 @@ import { acceptedCodings } from './accepted-codings.ts';
 import { allowsRange, evaluate, type Validators } from './conditions.ts';
 import { FileBody, type Piece } from './file-body.ts';
 import { isCompressible } from './media-types.ts';
-import { contentRange, multipart, type Range, rangesOf } from './ranges.ts';
+import { contentRange, multipart, type Range, rangesOf } from '#proxy/exchange/ranges.ts';
 import { codeOf, RootError, RootFolder } from './root-folder.ts';
 import { fileServerSchema } from './schema.ts';
 import { type Refusal, type Served, Site } from './site.ts';

@@ -36,6 +36,7 @@ export const headerLookupSchema = defineFilterSchema({
   spec,
   results: [],
   status: 'stable',
+  identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],

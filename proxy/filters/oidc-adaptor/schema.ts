@@ -53,6 +53,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
   spec,
   results: ['oidcFiltered'],
   status: 'stable',
+  identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],

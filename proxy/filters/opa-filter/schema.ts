@@ -24,6 +24,7 @@ export const opaFilterSchema = defineFilterSchema({
   spec,
   results: ['opaDenied'],
   status: 'stable',
+  identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],

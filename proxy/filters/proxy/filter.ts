@@ -1,5 +1,6 @@
 // Proxy: sends the request to a server of the first pool that takes it.
 
+import { PoolCache } from '#proxy/cache/pool-cache.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import {
   defineFilter,
@@ -17,10 +18,11 @@ import { proxySchema } from './schema.ts';
 export const proxy = defineFilter({
   schema: proxySchema,
   create(spec, scope) {
-    const pools = spec.pools.map(({ filter, failureCodes }, index): CompiledPool => ({
+    const pools = spec.pools.map(({ filter, failureCodes, memoryCache }, index): CompiledPool => ({
       upstream: scope.upstream(`pools[${index}]`),
       takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
       failureCodes: failuresOf(failureCodes),
+      cache: memoryCache && new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope),
     }));
     const forward = new ProxyFilter(new Pools(pools), scope);
     const compression = spec.compression && new Compression(spec.compression, scope);
@@ -40,6 +42,10 @@ class ProxyFilter implements FilterInstance {
   constructor(pools: Pools<CompiledPool>, scope: FilterScope) {
     this.pools = pools;
     this.scope = scope;
+  }
+
+  get caches(): boolean {
+    return this.pools.some(({ cache }) => cache !== undefined);
   }
 
   handle(ctx: RequestContext): HandleResult {

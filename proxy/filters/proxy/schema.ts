@@ -6,6 +6,7 @@ import { integer, list } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
 import { compressionEvents, compressionSchema } from '../compression-schema.ts';
+import { cacheEvents, hasCache } from '../memory-cache-schema.ts';
 import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { checkMainPool, checkPool } from '../pool-rules.ts';
 import { poolSchema } from '../pool-schema.ts';
@@ -60,8 +61,9 @@ export const proxySchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: inactiveFields(spec),
-  events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped'],
-  counts: (filter) => filter['compression'] !== undefined || filter['mirrorPool'] !== undefined,
+  events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped', ...cacheEvents],
+  counts: (filter) =>
+    filter['compression'] !== undefined || filter['mirrorPool'] !== undefined || hasCache(filter['pools']),
   pools: (filter) => {
     let candidates = 0;
     const uses = filter.pools.map((pool, index): PoolUse => ({

@@ -11,6 +11,7 @@ export const remoteFilterSchema = defineFilterSchema({
   results: ['failed', 'responseAlready'],
   answers: ['responseAlready'],
   status: 'stable',
+  identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],

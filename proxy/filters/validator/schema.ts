@@ -27,6 +27,7 @@ export const validatorSchema = defineFilterSchema({
   results: ['invalid'],
   events: ['unavailable'],
   status: 'stable',
+  identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
   inactive: inactiveFields(spec),

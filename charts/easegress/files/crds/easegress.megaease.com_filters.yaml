@@ -927,10 +927,10 @@ spec:
                           expiration:
                             type: string
                             maxLength: 64
-                            description: Lifetime of a cached response.
+                            description: 'Lifetime of responses for which the server states none. Default: they are not cached.'
                           maxEntryBytes:
                             type: integer
-                            description: Maximum size in bytes of a response body to cache.
+                            description: 'Maximum size in bytes of a response body to cache. Default: 4 MiB.'
                             format: int64
                           codes:
                             maxItems: 500
@@ -939,7 +939,7 @@ spec:
                               type: integer
                               description: A status code.
                               format: int32
-                            description: Status codes of responses to cache.
+                            description: 'Status codes to cache. Default: all that HTTP allows.'
                             x-kubernetes-list-type: atomic
                           methods:
                             maxItems: 9
@@ -947,9 +947,58 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
-                            description: Request methods whose responses are cached.
+                            description: 'Request methods to cache. Only `GET` and `HEAD` can be cached. Default: both.'
                             x-kubernetes-list-type: atomic
-                        description: Caches responses in memory.
+                          maxExpiration:
+                            type: string
+                            maxLength: 64
+                            description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
+                          staleWhileRevalidate:
+                            type: string
+                            maxLength: 64
+                            description: How long an expired response is served while it is refreshed, unless the server states it.
+                          staleIfError:
+                            type: string
+                            maxLength: 64
+                            description: How long an expired response is served if the server fails, unless the server states it.
+                          maxWait:
+                            type: string
+                            maxLength: 64
+                            description: 'How long requests wait for a response that is already being fetched. Default: 10s; 0s disables waiting.'
+                          keyHeaders:
+                            maxItems: 64
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                              description: A header name.
+                            description: Request headers that select a response, besides `Vary`.
+                            x-kubernetes-list-type: atomic
+                          ignoreQuery:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 256
+                              description: A name, or a prefix followed by `*`.
+                            description: Query parameters that do not affect the response.
+                            x-kubernetes-list-type: atomic
+                          ignoreCookies:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 256
+                              description: A name, or a prefix followed by `*`.
+                            description: Cookies that do not affect the response.
+                            x-kubernetes-list-type: atomic
+                          ignoreClientCacheControl:
+                            type: boolean
+                            description: Ignores `Cache-Control` and `Pragma` of requests.
+                          shareAuthenticated:
+                            type: boolean
+                            description: Shares responses among the users that a filter has authenticated, even without `public`.
+                        description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
                         x-kubernetes-preserve-unknown-fields: true
                       serverMaxBodySize:
                         type: integer
@@ -1579,10 +1628,10 @@ spec:
                         expiration:
                           type: string
                           maxLength: 64
-                          description: Lifetime of a cached response.
+                          description: 'Lifetime of responses for which the server states none. Default: they are not cached.'
                         maxEntryBytes:
                           type: integer
-                          description: Maximum size in bytes of a response body to cache.
+                          description: 'Maximum size in bytes of a response body to cache. Default: 4 MiB.'
                           format: int64
                         codes:
                           maxItems: 500
@@ -1591,7 +1640,7 @@ spec:
                             type: integer
                             description: A status code.
                             format: int32
-                          description: Status codes of responses to cache.
+                          description: 'Status codes to cache. Default: all that HTTP allows.'
                           x-kubernetes-list-type: atomic
                         methods:
                           maxItems: 9
@@ -1599,9 +1648,58 @@ spec:
                           items:
                             type: string
                             maxLength: 1024
-                          description: Request methods whose responses are cached.
+                          description: 'Request methods to cache. Only `GET` and `HEAD` can be cached. Default: both.'
                           x-kubernetes-list-type: atomic
-                      description: Caches responses in memory.
+                        maxExpiration:
+                          type: string
+                          maxLength: 64
+                          description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
+                        staleWhileRevalidate:
+                          type: string
+                          maxLength: 64
+                          description: How long an expired response is served while it is refreshed, unless the server states it.
+                        staleIfError:
+                          type: string
+                          maxLength: 64
+                          description: How long an expired response is served if the server fails, unless the server states it.
+                        maxWait:
+                          type: string
+                          maxLength: 64
+                          description: 'How long requests wait for a response that is already being fetched. Default: 10s; 0s disables waiting.'
+                        keyHeaders:
+                          maxItems: 64
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 1024
+                            description: A header name.
+                          description: Request headers that select a response, besides `Vary`.
+                          x-kubernetes-list-type: atomic
+                        ignoreQuery:
+                          maxItems: 256
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 256
+                            description: A name, or a prefix followed by `*`.
+                          description: Query parameters that do not affect the response.
+                          x-kubernetes-list-type: atomic
+                        ignoreCookies:
+                          maxItems: 256
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 256
+                            description: A name, or a prefix followed by `*`.
+                          description: Cookies that do not affect the response.
+                          x-kubernetes-list-type: atomic
+                        ignoreClientCacheControl:
+                          type: boolean
+                          description: Ignores `Cache-Control` and `Pragma` of requests.
+                        shareAuthenticated:
+                          type: boolean
+                          description: Shares responses among the users that a filter has authenticated, even without `public`.
+                      description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
                       x-kubernetes-preserve-unknown-fields: true
                     serverMaxBodySize:
                       type: integer

@@ -70,6 +70,9 @@ spec:
             {{- with $proxy.debugPort }}
             - --debug-port={{ . }}
             {{- end }}
+            {{- with $proxy.cacheSize }}
+            - --cache-size={{ . }}
+            {{- end }}
             {{- if ge (int $proxy.threads) 0 }}
             - --threads={{ $proxy.threads }}
             {{- end }}

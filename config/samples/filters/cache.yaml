@@ -1,0 +1,36 @@
+# The pool keeps responses for a minute, unless they may be personal. The header Cache-Status says what happened. Try:
+#   curl -i http://cache.localhost:8080/news
+#     Cache-Status: easegress; fwd=uri-miss; stored
+#   curl -i http://cache.localhost:8080/news?utm_source=mail
+#     server gets GET /news
+#   curl -i -H 'Cookie: session=ada' http://cache.localhost:8080/news
+#     Cache-Status: easegress; fwd=miss; detail=cookie
+# The second response is a hit: it still shows the first request.
+apiVersion: easegress.megaease.com/v1alpha1
+kind: Pipeline
+metadata:
+  name: cache
+spec:
+  filters:
+    - name: proxy
+      kind: Proxy
+      pools:
+        - servers:
+            - url: http://127.0.0.1:9001
+          memoryCache:
+            expiration: 1m
+            staleWhileRevalidate: 1m
+            staleIfError: 1h
+            ignoreQuery: [utm_*]
+---
+apiVersion: easegress.megaease.com/v1alpha1
+kind: HTTPServer
+metadata:
+  name: cache
+spec:
+  port: 8080
+  rules:
+    - host: cache.localhost
+      paths:
+        - pathPrefix: /
+          backend: cache

@@ -1,0 +1,86 @@
+// Requests that the cache sends to the upstream on behalf of a client.
+
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import type {
+  ClientLink,
+  FailedAttempt,
+  RelayedClient,
+  UpstreamCall,
+  UpstreamCallbacks,
+} from '#proxy/upstream/upstream.ts';
+import type { CacheClient, Lookup } from './lookup.ts';
+
+export abstract class Forward implements Required<UpstreamCallbacks>, UpstreamCall {
+  protected readonly lookup: Lookup;
+  /** Null when the client has left or has been answered. */
+  protected receiver: CacheClient | null;
+  protected call: UpstreamCall | null = null;
+
+  constructor(lookup: Lookup) {
+    this.lookup = lookup;
+    this.receiver = lookup.client;
+  }
+
+  abstract start(): void;
+  abstract head(head: ResponseHead, body: Body | null): void;
+  abstract error(cause: ProxyError): void;
+
+  get endpoint(): string {
+    return this.call?.endpoint ?? '';
+  }
+
+  get link(): ClientLink | null {
+    return this.lookup.client.link ?? null;
+  }
+
+  get client(): RelayedClient | undefined {
+    return this.lookup.client.client;
+  }
+
+  get account(): BodyAccount | null {
+    return this.receiver?.account ?? null;
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    this.receiver?.inform(status, headers);
+  }
+
+  repeated(attempt: FailedAttempt): void {
+    this.receiver?.repeated?.(attempt);
+  }
+
+  cancel(cause: ProxyError): void {
+    this.call?.cancel(cause);
+  }
+}
+
+const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'QUERY', 'PROPFIND']);
+
+/** A request that neither uses nor fills the cache. */
+export class Bypass extends Forward {
+  private readonly reason: string;
+
+  constructor(lookup: Lookup, reason: string) {
+    super(lookup);
+    this.reason = reason;
+  }
+
+  start(): void {
+    this.call = this.lookup.cache.upstream.send(this.lookup.request, this);
+  }
+
+  head(head: ResponseHead, body: Body | null): void {
+    const { cache, request, facts } = this.lookup;
+    if (head.status < 400 && !safeMethods.has(request.method)) cache.invalidate(request.scheme, facts.url, head);
+    this.lookup.report('cache_bypass', head.headers, `fwd=${this.reason}`);
+    this.receiver?.head(head, body);
+  }
+
+  error(cause: ProxyError): void {
+    this.lookup.report('cache_bypass', null, '');
+    this.receiver?.error(cause);
+  }
+}

@@ -1,0 +1,181 @@
+// One request on its way through the cache.
+//
+//   look ─┬─ fresh ───────────────────────▶ serve
+//    ▲    ├─ stale-while-revalidate ──────▶ serve, and fetch in the background
+//    │    ├─ nobody is fetching it ───────▶ fetch with the lease
+//    └────┴─ wait for the lease's holder    if that brings nothing: fetch without the lease
+
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { RequestContext } from '#proxy/pipeline/filter.ts';
+import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { Fetch } from './fetch.ts';
+import { type Flight, flightOf } from './flights.ts';
+import { Bypass, type Forward } from './forward.ts';
+import { coversError, usability } from './freshness.ts';
+import type { CacheEvent, PoolCache } from './pool-cache.ts';
+import type { Directory, Entry } from './records.ts';
+import { replyTo } from './reply.ts';
+import type { CacheRequest } from './request.ts';
+import { canSend } from './stored-body.ts';
+
+export interface CacheClient extends UpstreamCallbacks {
+  /** Instead of head(), for a response that does not count as a call of the upstream. */
+  respond(head: ResponseHead, body: Body | null): void;
+}
+
+interface Subject {
+  readonly ctx: RequestContext;
+  readonly request: UpstreamRequest;
+  readonly facts: CacheRequest;
+}
+
+/** A request waits a second time if the first response was another variant. */
+const mostWaits = 2;
+
+export class Lookup implements UpstreamCall {
+  readonly cache: PoolCache;
+  readonly request: UpstreamRequest;
+  readonly facts: CacheRequest;
+  readonly client: CacheClient;
+  readonly directoryKey: string;
+  private readonly ctx: RequestContext;
+  private directory: Directory | null = null;
+  private forward: Forward | null = null;
+  private waits = 0;
+  private awaited: Flight | null = null;
+  private stopWaiting: (() => void) | null = null;
+
+  constructor(cache: PoolCache, { ctx, request, facts }: Subject, client: CacheClient) {
+    this.cache = cache;
+    this.ctx = ctx;
+    this.request = request;
+    this.facts = facts;
+    this.client = client;
+    this.directoryKey = cache.directoryKey(facts.url);
+  }
+
+  get endpoint(): string {
+    return this.forward?.endpoint ?? '';
+  }
+
+  start(): void {
+    const { method, body, tunnel } = this.request;
+    if (!this.cache.policy.methods.includes(method)) this.send(new Bypass(this, 'method'));
+    else if (tunnel !== null || (body !== null && body.length !== 0)) this.send(new Bypass(this, 'bypass'));
+    else if (this.facts.hasPrecondition || this.facts.directives.has('no-store'))
+      this.send(new Bypass(this, 'request'));
+    else this.look();
+  }
+
+  cancel(cause: ProxyError): void {
+    this.stopWaiting?.();
+    this.forward?.cancel(cause);
+  }
+
+  /** Responds with a stored response. */
+  serve({ record, body }: Entry, parameters: string, now: number): void {
+    const headers = new HeaderList(record.names.slice(), record.values.slice());
+    headers.append('Age', String(Math.max(0, Math.floor((now - record.generatedAt) / 1000))));
+    const reply = replyTo(this.request, this.facts, { status: record.status, reason: record.reason, headers }, body);
+    const left = record.expiresAt - now;
+    this.report(left > 0 ? 'cache_hit' : 'cache_stale', reply.headers, `${parameters}; ttl=${Math.floor(left / 1000)}`);
+    this.client.respond(reply, reply.body);
+  }
+
+  /** Records the outcome in metrics, the access log and Cache-Status (RFC 9211). */
+  report(event: CacheEvent, headers: HeaderList | null, parameters: string): void {
+    this.cache.scope.count(event);
+    this.ctx.addTag(event);
+    headers?.append('Cache-Status', `easegress; ${parameters}`);
+  }
+
+  private look(): void {
+    const { scope } = this.cache;
+    const now = scope.now();
+    const entry = this.find(now);
+    if (entry === null) return this.miss(null, this.directory === null ? 'uri-miss' : 'miss', now);
+    if (!canSend(entry.body)) return this.send(new Bypass(this, 'bypass; detail=memory'));
+    const verdict = usability(entry.record, this.facts.directives, now);
+    if (verdict === 'stale' || verdict === 'request') return this.miss(entry, verdict, now);
+    if (verdict === 'refresh') this.refresh(entry, now);
+    if (this.waits > 0) scope.count('cache_collapsed');
+    this.serve(entry, this.waits > 0 ? 'fwd=miss; collapsed' : 'hit', now);
+  }
+
+  /** HEAD uses a fresh response to GET, and otherwise has its own. */
+  private find(now: number): Entry | null {
+    this.directory = this.cache.store.directory(this.directoryKey);
+    const entry = this.variant('GET');
+    return this.request.method === 'GET' || (entry !== null && entry.record.expiresAt > now)
+      ? entry
+      : this.variant('HEAD');
+  }
+
+  private variant(method: string): Entry | null {
+    const { directory, facts } = this;
+    const entry =
+      directory === null ? null : this.cache.store.response(facts.keyIn(directory, method, this.request.headers));
+    return facts.personal === '' || entry?.record.isPublic === true ? entry : null;
+  }
+
+  private miss(stale: Entry | null, reason: string, now: number): void {
+    const { store, policy } = this.cache;
+    if (this.facts.directives.has('only-if-cached')) return this.refuse();
+    const flight = this.flight();
+    const waitedInVain = this.awaited?.tag === flight.tag || this.waits === mostWaits;
+    if (waitedInVain && stale !== null && coversError(stale.record, now)) {
+      return this.serve(stale, 'fwd=stale; collapsed', now);
+    }
+    const goesAlone = policy.maxWait <= 0 || reason === 'request' || store.flights.isUncacheable(flight);
+    const lease = goesAlone ? null : store.flights.acquire(flight);
+    if (lease === 'taken' && !waitedInVain) return this.wait(flight);
+    const hasLease = lease === 'acquired';
+    if (hasLease && this.wasReplaced(stale, flight, now)) return this.look();
+    this.send(new Fetch(this, { stale, reason, flight, hasLease, inBackground: false }));
+  }
+
+  private refresh(stale: Entry, now: number): void {
+    const flight = this.flight();
+    if (this.cache.store.flights.acquire(flight) !== 'acquired' || this.wasReplaced(stale, flight, now)) return;
+    new Fetch(this, { stale, reason: 'stale', flight, hasLease: true, inBackground: true }).start();
+  }
+
+  /** Another thread may have finished between the look-up and the lease. If so, this releases the lease again. */
+  private wasReplaced(stale: Entry | null, flight: Flight, now: number): boolean {
+    if (this.find(now)?.serial === stale?.serial) return false;
+    this.cache.store.flights.release(flight);
+    return true;
+  }
+
+  /** Personal and range requests often bring nothing to store, so other requests do not wait for them. */
+  private flight(): Flight {
+    const { facts, request } = this;
+    const key = facts.keyIn(
+      { id: this.directoryKey, vary: this.directory?.vary ?? [] },
+      request.method,
+      request.headers,
+    );
+    return flightOf(`${facts.personal}\n${facts.hasRange}\n${key}`);
+  }
+
+  private wait(flight: Flight): void {
+    const { store, policy } = this.cache;
+    this.waits++;
+    this.awaited = flight;
+    this.stopWaiting = store.flights.wait(flight, policy.maxWait, () => this.look());
+  }
+
+  private send(forward: Forward): void {
+    this.forward = forward;
+    forward.start();
+  }
+
+  /** RFC 9111 5.2.1.7. */
+  private refuse(): void {
+    const headers = new HeaderList();
+    this.report('cache_miss', headers, 'detail=only-if-cached');
+    this.client.respond({ status: 504, reason: '', headers }, null);
+  }
+}

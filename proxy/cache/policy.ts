@@ -1,0 +1,51 @@
+// The `memoryCache` of a pool, with its defaults and prepared for requests. Durations are in milliseconds.
+
+import type { MemoryCacheSpec } from '#proxy/filters/memory-cache-schema.ts';
+import { durationMs } from '#proxy/primitives/duration.ts';
+
+export interface CachePolicy {
+  readonly methods: readonly string[];
+  readonly codes: ReadonlySet<number> | null;
+  readonly maxEntryBytes: number;
+  /** 0: responses without a lifetime are not stored. */
+  readonly expiration: number;
+  readonly maxExpiration: number;
+  readonly staleWhileRevalidate: number;
+  readonly staleIfError: number;
+  readonly maxWait: number;
+  readonly keyHeaders: readonly string[];
+  readonly ignoresParameter: ((name: string) => boolean) | null;
+  readonly ignoresCookie: (name: string) => boolean;
+  readonly ignoreClientCacheControl: boolean;
+  readonly shareAuthenticated: boolean;
+}
+
+/** The gateway's own cookie for sticky sessions, by its default name. */
+const stickyCookie = 'EG_SESSION';
+export const defaultEntryBytes = 4 * 1024 * 1024;
+
+export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number): CachePolicy {
+  const expiration = durationMs(spec.expiration ?? '0s');
+  return {
+    methods: (spec.methods ?? ['GET', 'HEAD']).filter((method) => method === 'GET' || method === 'HEAD'),
+    codes: spec.codes === undefined ? null : new Set(spec.codes),
+    maxEntryBytes: Math.min(spec.maxEntryBytes ?? defaultEntryBytes, maxRecordBytes),
+    expiration,
+    maxExpiration:
+      spec.maxExpiration === undefined ? expiration || Number.POSITIVE_INFINITY : durationMs(spec.maxExpiration),
+    staleWhileRevalidate: durationMs(spec.staleWhileRevalidate ?? '0s'),
+    staleIfError: durationMs(spec.staleIfError ?? '0s'),
+    maxWait: durationMs(spec.maxWait ?? '10s'),
+    keyHeaders: (spec.keyHeaders ?? []).map((name) => name.toLowerCase()),
+    ignoresParameter: spec.ignoreQuery === undefined ? null : matcherOf(spec.ignoreQuery),
+    ignoresCookie: matcherOf([stickyCookie, ...(spec.ignoreCookies ?? [])]),
+    ignoreClientCacheControl: spec.ignoreClientCacheControl ?? false,
+    shareAuthenticated: spec.shareAuthenticated ?? false,
+  };
+}
+
+function matcherOf(patterns: readonly string[]): (name: string) => boolean {
+  const names = new Set(patterns);
+  const prefixes = patterns.filter((pattern) => pattern.endsWith('*')).map((pattern) => pattern.slice(0, -1));
+  return (name) => names.has(name) || prefixes.some((prefix) => name.startsWith(prefix));
+}

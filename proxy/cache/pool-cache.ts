@@ -1,0 +1,86 @@
+// The cache of one pool. It stands between the Proxy filter and the upstream, so filters before and after the Proxy run for
+// every request, including hits.
+
+import { randomUUID } from 'node:crypto';
+import type { ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { cacheEvents, MemoryCacheSpec } from '#proxy/filters/memory-cache-schema.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
+import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
+import { logsIn } from '#proxy/upstream/logins.ts';
+import type { ClientLink, Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { type CacheClient, Lookup } from './lookup.ts';
+import { type CachePolicy, policyOf } from './policy.ts';
+import type { Directory } from './records.ts';
+import { CacheRequest, keyedTarget } from './request.ts';
+import type { CacheStore } from './store.ts';
+
+export type CacheEvent = (typeof cacheEvents)[number];
+
+/** How long a directory keeps a header that responses no longer name in Vary. */
+const varyRetentionMs = 600_000;
+
+/** After NTLM or Negotiate, the requests of a connection are personal although they have no credentials. */
+const loggedIn = new WeakSet<ClientLink>();
+
+export class PoolCache {
+  readonly store: CacheStore;
+  readonly policy: CachePolicy;
+  readonly upstream: Upstream;
+  readonly scope: FilterScope;
+  /** Name of the pipeline unit. */
+  readonly unit: string;
+
+  constructor(spec: MemoryCacheSpec, upstream: Upstream, scope: FilterScope) {
+    this.store = scope.cacheStore();
+    this.policy = policyOf(spec, this.store.maxRecordBytes);
+    this.upstream = upstream;
+    this.scope = scope;
+    this.unit = scope.id.slice(0, -scope.name.length - 1);
+  }
+
+  /** As Upstream.send(). */
+  send(ctx: RequestContext, request: UpstreamRequest, client: CacheClient): UpstreamCall {
+    const { arrival } = ctx;
+    // Without it, nothing is known about credentials that filters have removed.
+    if (arrival === null) return this.upstream.send(request, client);
+    const facts = new CacheRequest(
+      request,
+      ctx.namespace === defaultNamespace ? arrival : request,
+      arrival,
+      this.policy,
+    );
+    const { link = null } = client;
+    if (link !== null && logsIn(request.headers)) loggedIn.add(link);
+    if (link !== null && loggedIn.has(link)) facts.personal = 'credentials';
+    const lookup = new Lookup(this, { ctx, request, facts }, client);
+    lookup.start();
+    return lookup;
+  }
+
+  /** The name of the upstream contains namespace, pipeline, filter and pool. */
+  directoryKey(url: string): string {
+    return `${this.upstream.name}\n${url}`;
+  }
+
+  /** Creates or updates the directory for a response. Some servers send Vary only with some variants, so names accumulate. */
+  directoryFor(key: string, names: readonly string[]): Directory {
+    const now = this.scope.now();
+    const former = this.store.directory(key);
+    const retained = former !== null && now - former.writtenAt < varyRetentionMs ? former.vary : [];
+    const vary = [...new Set([...retained, ...names])].toSorted();
+    if (former?.vary.join() === vary.join()) return former;
+    const directory = { key, id: former?.id ?? randomUUID(), vary, writtenAt: now };
+    this.store.putDirectory(directory);
+    return directory;
+  }
+
+  /** After a successful request with an unsafe method (RFC 9111 4.4). */
+  invalidate(scheme: string, url: string, { headers }: ResponseHead): void {
+    this.store.invalidate(this.directoryKey(url));
+    for (const location of [...headers.getAll('location'), ...headers.getAll('content-location')]) {
+      const other = URL.parse(location, `${scheme}://${url}`);
+      if (other === null || !url.startsWith(`${other.host}/`)) continue;
+      this.store.invalidate(this.directoryKey(other.host + keyedTarget(other.pathname + other.search, this.policy)));
+    }
+  }
+}

@@ -1,0 +1,259 @@
+// Records in shared memory: a ring of segments that is written in order, and a hash index into it. When the ring is full,
+// the oldest segment is emptied. Records that are in use are moved ahead before that happens.
+//
+//   index:    bucket ─▶ 16 slots (serial, hash, position, length, owner)
+//   segment:  [text length · text · body] [ … ]
+//
+// Only writers take the lock. A reader copies a record and then checks that its slot is unchanged. A writer sets the serial
+// number last, so the ring is consistent at every step, and the lock of a thread that has died can simply be released.
+
+import { type CacheMemory, controlWord, segmentCount, slotsPerBucket, slotWord, slotWords } from './memory.ts';
+
+/** Identifies one record for as long as it is stored. */
+export interface Handle {
+  readonly slot: number;
+  readonly serial: number;
+}
+
+export interface Content {
+  readonly text: string;
+  readonly body: Buffer;
+}
+
+/** Positions count in these units, so that 32 bits address 32 GiB. */
+const unitBytes = 16;
+const prefixBytes = 4;
+/** After that a writer gives up, and the response is not stored. */
+const lockTimeoutMs = 250;
+export const noBytes = Buffer.alloc(0);
+
+export class Ring {
+  private readonly memory: CacheMemory;
+  private readonly control: Int32Array;
+  private readonly index: Int32Array;
+  private readonly segmentUnits: number;
+  private readonly holder: number;
+
+  /** `thread`: index of the data thread; null for the main thread. */
+  constructor(memory: CacheMemory, thread: number | null) {
+    this.memory = memory;
+    this.control = memory.control;
+    this.index = memory.index;
+    this.segmentUnits = memory.segmentBytes / unitBytes;
+    this.holder = thread === null ? -1 : thread + 1;
+  }
+
+  /** Segments that may be used. */
+  get active(): number {
+    return Atomics.load(this.control, controlWord.active);
+  }
+
+  get evicted(): number {
+    return Atomics.load(this.control, controlWord.evicted) >>> 0;
+  }
+
+  get wasWritten(): boolean {
+    return Atomics.load(this.control, controlWord.serial) !== 0;
+  }
+
+  /** Only a part of the digest is compared, so the caller must check the key in the record. */
+  find(digest: Buffer): Handle | null {
+    const hash = digest.readInt32LE(4);
+    for (let i = 0, slot = this.bucketOf(digest); i < slotsPerBucket; i++, slot += slotWords) {
+      const serial = Atomics.load(this.index, slot);
+      if (serial !== 0 && this.index[slot + slotWord.hash] === hash) return { slot, serial };
+    }
+    return null;
+  }
+
+  has({ slot, serial }: Handle): boolean {
+    return Atomics.load(this.index, slot) === serial;
+  }
+
+  /** Returns a copy, or null if the record is gone. */
+  read(handle: Handle, part: 'text' | 'all'): Content | null {
+    const positionAt = handle.slot + slotWord.position;
+    while (this.has(handle)) {
+      const position = Atomics.load(this.index, positionAt);
+      const bytes = this.bytesAt(position, Atomics.load(this.index, handle.slot + slotWord.length));
+      if (bytes === null) return null;
+      const bodyStart = prefixBytes + bytes.readUInt32LE(0);
+      const text = bytes.toString('utf8', prefixBytes, bodyStart);
+      const body = part === 'all' && bodyStart < bytes.length ? copyOf(bytes.subarray(bodyStart)) : noBytes;
+      if (Atomics.load(this.index, positionAt) === position && this.has(handle)) return { text, body };
+    }
+    return null;
+  }
+
+  /** Replaces the record with the same digest. Returns null if it cannot be stored. */
+  write(digest: Buffer, owner: number, { text, body }: Content): Handle | null {
+    const textBytes = Buffer.byteLength(text);
+    const length = prefixBytes + textBytes + body.length;
+    if (length > this.memory.segmentBytes || !this.lock(lockTimeoutMs)) return null;
+    try {
+      const position = this.reserve(length);
+      const bytes = this.bytesAt(position, length);
+      if (bytes === null) return null;
+      bytes.writeUInt32LE(textBytes);
+      bytes.write(text, prefixBytes);
+      copyInto(bytes.subarray(prefixBytes + textBytes), body);
+      const { index } = this;
+      const slot = this.find(digest)?.slot ?? this.freeSlot(digest);
+      const serial = (Atomics.load(this.control, controlWord.serial) % 0x7fff_ffff) + 1;
+      Atomics.store(this.control, controlWord.serial, serial);
+      Atomics.store(index, slot, 0);
+      Atomics.store(index, slot + slotWord.hash, digest.readInt32LE(4));
+      Atomics.store(index, slot + slotWord.position, position);
+      Atomics.store(index, slot + slotWord.length, length);
+      Atomics.store(index, slot + slotWord.owner, owner);
+      Atomics.store(index, slot, serial);
+      return { slot, serial };
+    } finally {
+      this.unlock(this.holder);
+    }
+  }
+
+  remove({ slot, serial }: Handle): boolean {
+    return Atomics.compareExchange(this.index, slot, serial, 0) === serial;
+  }
+
+  /** Moves a record to the front if it is in the older half of the ring. */
+  touch(handle: Handle): void {
+    const { slot } = handle;
+    if (this.turnsLeft(slot) * 2 > (this.control[controlWord.active] as number) || !this.lock(0)) return;
+    try {
+      const length = Atomics.load(this.index, slot + slotWord.length);
+      const position = this.reserve(length);
+      const from = this.bytesAt(Atomics.load(this.index, slot + slotWord.position), length);
+      const to = this.bytesAt(position, length);
+      if (from === null || to === null || !this.has(handle)) return;
+      to.set(from);
+      Atomics.store(this.index, slot + slotWord.position, position);
+    } finally {
+      this.unlock(this.holder);
+    }
+  }
+
+  forEach(visit: (handle: Handle, owner: number, length: number) => void): void {
+    if (!this.wasWritten) return;
+    const { index } = this;
+    for (let slot = 0; slot < index.length; slot += slotWords) {
+      if (index[slot] === 0) continue;
+      const serial = Atomics.load(index, slot);
+      if (serial === 0) continue;
+      visit({ slot, serial }, index[slot + slotWord.owner] as number, index[slot + slotWord.length] as number);
+    }
+  }
+
+  /** Segments that are given up get new, untouched buffers. Other threads cannot use those until they receive them. */
+  resize(active: number): boolean {
+    if (!this.lock(lockTimeoutMs)) return false;
+    try {
+      for (let segment = active; segment < this.active; segment++) {
+        this.empty(segment);
+        const buffer = new SharedArrayBuffer(this.memory.segmentBytes);
+        const generation = Atomics.add(this.control, controlWord.generations + segment, 1) + 1;
+        this.memory.segments[segment] = { generation, buffer };
+      }
+      Atomics.store(this.control, controlWord.active, Math.min(active, segmentCount));
+      if (Atomics.load(this.control, controlWord.current) >= active) this.begin(0);
+      return true;
+    } finally {
+      this.unlock(this.holder);
+    }
+  }
+
+  /** The thread has died, possibly with the lock. */
+  forgetThread(thread: number): void {
+    this.unlock(thread + 1);
+  }
+
+  private bucketOf(digest: Buffer): number {
+    const bucketWords = slotsPerBucket * slotWords;
+    return (digest.readUInt32LE(0) % (this.index.length / bucketWords)) * bucketWords;
+  }
+
+  private bytesAt(position: number, length: number): Buffer | null {
+    const number = Math.floor(position / this.segmentUnits);
+    const segment = this.memory.segments[number];
+    const offset = (position % this.segmentUnits) * unitBytes;
+    if (segment?.generation !== Atomics.load(this.control, controlWord.generations + number)) return null;
+    // A reader may have the position of one record and the length of its successor.
+    return offset + length > this.memory.segmentBytes ? null : Buffer.from(segment.buffer, offset, length);
+  }
+
+  private reserve(length: number): number {
+    const { control } = this;
+    const units = Math.ceil(length / unitBytes);
+    if (Atomics.load(control, controlWord.used) + units > this.segmentUnits) {
+      this.begin((Atomics.load(control, controlWord.current) + 1) % this.active);
+    }
+    return (
+      Atomics.load(control, controlWord.current) * this.segmentUnits + Atomics.add(control, controlWord.used, units)
+    );
+  }
+
+  private begin(segment: number): void {
+    this.empty(segment);
+    Atomics.store(this.control, controlWord.current, segment);
+    Atomics.store(this.control, controlWord.used, 0);
+  }
+
+  private empty(segment: number): void {
+    const { index } = this;
+    const start = segment * this.segmentUnits;
+    const end = start + this.segmentUnits;
+    for (let slot = 0; slot < index.length; slot += slotWords) {
+      const position = index[slot + slotWord.position] as number;
+      if (position >= start && position < end && index[slot] !== 0) this.evict(slot);
+    }
+  }
+
+  private freeSlot(digest: Buffer): number {
+    let oldest = this.bucketOf(digest);
+    for (let i = 0, slot = oldest; i < slotsPerBucket; i++, slot += slotWords) {
+      if (this.index[slot] === 0) return slot;
+      if (this.turnsLeft(slot) < this.turnsLeft(oldest)) oldest = slot;
+    }
+    this.evict(oldest);
+    return oldest;
+  }
+
+  private evict(slot: number): void {
+    Atomics.store(this.index, slot, 0);
+    if (this.index[slot + slotWord.owner] !== 0) Atomics.add(this.control, controlWord.evicted, 1);
+  }
+
+  /** 1 for a record in the segment that is emptied next. */
+  private turnsLeft(slot: number): number {
+    const segment = Math.floor((this.index[slot + slotWord.position] as number) / this.segmentUnits);
+    const ahead = segment - (this.control[controlWord.current] as number);
+    return ahead > 0 ? ahead : ahead + (this.control[controlWord.active] as number);
+  }
+
+  private lock(timeoutMs: number): boolean {
+    const deadline = performance.now() + timeoutMs;
+    for (;;) {
+      const holder = Atomics.compareExchange(this.control, controlWord.lock, 0, this.holder);
+      if (holder === 0) return true;
+      const left = deadline - performance.now();
+      if (left <= 0) return false;
+      Atomics.wait(this.control, controlWord.lock, holder, left);
+    }
+  }
+
+  private unlock(holder: number): void {
+    Atomics.compareExchange(this.control, controlWord.lock, holder, 0);
+    Atomics.notify(this.control, controlWord.lock);
+  }
+}
+
+/** Not from Node's pool: a small, long-lived copy would keep a whole block of it alive. */
+function copyOf(bytes: Buffer): Buffer {
+  return copyInto(Buffer.allocUnsafeSlow(bytes.length), bytes);
+}
+
+/** Both have the same length. fill() uses memcpy, whereas set() copies unaligned shared memory byte by byte. */
+function copyInto(target: Buffer, source: Buffer): Buffer {
+  return source.length === 0 ? target : target.fill(source);
+}

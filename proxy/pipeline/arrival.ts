@@ -1,0 +1,38 @@
+// A request as the client sent it, before its route and filters changed it. It is only recorded on routes with a cache.
+
+import type { Exchange } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+
+export interface Arrival {
+  readonly authority: string;
+  readonly target: string;
+  readonly headers: HeaderList;
+  /** Identifies the route and the versions of its pipelines, and with them their authentication settings. */
+  readonly route: string;
+  /** The client has a certificate, or a filter on its route may tell the server who the client is. */
+  readonly isIdentified: boolean;
+}
+
+export interface PipelineTraits {
+  /** Of the unit. */
+  readonly hash: string;
+  /** One of its filters has a cache. */
+  readonly caches: boolean;
+  /** One of its filters identifies clients. */
+  readonly identifies: boolean;
+}
+
+export function arrivalOf(
+  { head, peer }: Exchange,
+  path: string,
+  pipelines: readonly (PipelineTraits | null)[],
+): Arrival {
+  let route = path;
+  let isIdentified = (peer.tls?.certificate ?? null) !== null;
+  for (const pipeline of pipelines) {
+    if (pipeline === null) continue;
+    route += ` ${pipeline.hash}`;
+    isIdentified ||= pipeline.identifies;
+  }
+  return { authority: head.authority, target: head.target, headers: head.headers.clone(), route, isIdentified };
+}

@@ -1,0 +1,90 @@
+// Connects the cache to the main thread: its size, memory pressure, purges, live states and metrics.
+
+import { freemem } from 'node:os';
+import { z } from 'zod';
+import type { CacheManager, Usage } from '#proxy/cache/manager.ts';
+import type { LiveState } from '#proxy/contract/live-state.ts';
+import { type PurgeAnswer, purgeRequest } from '#proxy/contract/purge.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { memoryLimit } from '#proxy/process/memory-room.ts';
+import type { Metrics, Sample } from '#proxy/process/metrics.ts';
+import { trimHeap } from '#proxy/process/trim.ts';
+import { labelOf } from '#proxy/records/series-names.ts';
+import type { Runtime } from './runtime.ts';
+
+const mebibyte = 1024 * 1024;
+export const defaultCacheBytes = 256 * mebibyte;
+const pressureIntervalMs = 1000;
+
+/** `stated`: bytes, or 0 for the default. */
+export function cacheBytesFor(stated: number): number {
+  return stated > 0 ? stated : Math.min(defaultCacheBytes, Math.floor(memoryLimit() / 8));
+}
+
+export function manageCache(
+  { cache, runtime }: { readonly cache: CacheManager; readonly runtime: Runtime },
+  { log, metrics }: { readonly log: Log; readonly metrics: Metrics },
+): Disposable {
+  const usage = (): Usage[] => cache.usage().filter(({ unit }) => runtime.units.accepted.has(unit));
+  registerMetrics(metrics, cache, usage);
+  runtime.states.add(() => statesOf(cache, usage()));
+  runtime.fleet.answersTo('purge', async (input): Promise<PurgeAnswer> => {
+    const { data: request, error } = purgeRequest.safeParse(input);
+    if (request === undefined) throw new Error(z.prettifyError(error));
+    const purged = await cache.purge(request);
+    log.info({ pipeline: request.pipeline, count: purged }, 'purged cached responses');
+    return { purged };
+  });
+  return setInterval(() => {
+    if (!cache.adapt(usedMemory)) return;
+    log.warn({ bytes: cache.capacity }, 'memory is short; shrinking the cache');
+    // Shared memory is only freed when every thread has collected its reference to it.
+    runtime.threads.post({ type: 'cacheSegments', segments: cache.memory.segments });
+    trimHeap();
+  }, pressureIntervalMs).unref();
+}
+
+/** The share of what the process can get: its container's limit, or less if the machine runs out of memory first. */
+function usedMemory(): number {
+  const used = process.memoryUsage.rss();
+  return used / Math.min(memoryLimit(), used + freemem());
+}
+
+function* statesOf(cache: CacheManager, usage: readonly Usage[]): Iterable<LiveState & { readonly unit: string }> {
+  const common = { kind: 'cache', subject: 'cache' };
+  const capacity = sizeText(cache.capacity);
+  if (cache.isShrunk) {
+    const reason = `memory is short, so it holds only ${capacity}; raise the memory limit or lower --cache-size`;
+    yield { ...common, unit: '', state: 'reduced', degraded: true, reason };
+  }
+  for (const { unit, responses, bytes } of usage) {
+    const reason = `${responses} ${responses === 1 ? 'response' : 'responses'}, ${sizeText(bytes)} of ${capacity}`;
+    yield { ...common, unit, state: 'in use', degraded: false, reason };
+  }
+}
+
+function sizeText(bytes: number): string {
+  return bytes < mebibyte ? `${Math.ceil(bytes / 1024)} KiB` : `${Math.round(bytes / mebibyte)} MiB`;
+}
+
+function registerMetrics(metrics: Metrics, cache: CacheManager, usage: () => Usage[]): void {
+  const byPipeline = (figure: 'responses' | 'bytes') => (): Sample[] =>
+    usage().map((one) => [{ pipeline: labelOf({ kind: 'pipeline', name: one.unit }) }, one[figure]]);
+  metrics.gauge(
+    { name: 'easegress_cache_responses', help: 'Responses in the cache, including expired ones.' },
+    byPipeline('responses'),
+  );
+  metrics.gauge({ name: 'easegress_cache_bytes', help: 'Size of the responses in the cache.' }, byPipeline('bytes'));
+  metrics.gauge(
+    { name: 'easegress_cache_capacity_bytes', help: 'Size of the cache: --cache-size, or less under memory pressure.' },
+    () => cache.capacity,
+  );
+  metrics.counter(
+    { name: 'easegress_cache_evictions_total', help: 'Responses removed from the cache to make room.' },
+    () => cache.evicted,
+  );
+  metrics.counter(
+    { name: 'easegress_cache_purged_total', help: 'Responses removed from the cache by purges.' },
+    () => cache.purged,
+  );
+}
