@@ -192,6 +192,7 @@ spec:
                               - Retry
                               - CircuitBreaker
                               - TimeLimiter
+                              - RateLimiter
                             description: Depends on the filter kind.
                           maxAttempts:
                             type: integer
@@ -268,7 +269,29 @@ spec:
                           timeoutDuration:
                             type: string
                             maxLength: 64
-                            description: Maximum time until the response starts, for all attempts together; 0 disables it.
+                            description: Depends on the filter kind.
+                          limitRefreshPeriod:
+                            type: string
+                            maxLength: 64
+                            description: Length of a period.
+                          limitForPeriod:
+                            type: integer
+                            description: Number of requests allowed per period.
+                            format: int32
+                            minimum: 1
+                            maximum: 1000000000
+                          burst:
+                            type: integer
+                            description: 'Makes the limit a leaky bucket: requests are allowed at an even pace, and this many may come early.'
+                            format: int32
+                            minimum: 0
+                            maximum: 100000000
+                          scope:
+                            type: string
+                            enum:
+                              - proxy
+                              - fleet
+                            description: '`fleet` applies the rate to all proxies together; requests never wait then. Default: `proxy`, each proxy allows the full rate.'
                         x-kubernetes-preserve-unknown-fields: true
                         description: A resilience policy.
                         required:
@@ -428,6 +451,7 @@ spec:
                               - Retry
                               - CircuitBreaker
                               - TimeLimiter
+                              - RateLimiter
                             description: Depends on the filter kind.
                           maxAttempts:
                             type: integer
@@ -504,7 +528,29 @@ spec:
                           timeoutDuration:
                             type: string
                             maxLength: 64
-                            description: Maximum time until the response starts, for all attempts together; 0 disables it.
+                            description: Depends on the filter kind.
+                          limitRefreshPeriod:
+                            type: string
+                            maxLength: 64
+                            description: Length of a period.
+                          limitForPeriod:
+                            type: integer
+                            description: Number of requests allowed per period.
+                            format: int32
+                            minimum: 1
+                            maximum: 1000000000
+                          burst:
+                            type: integer
+                            description: 'Makes the limit a leaky bucket: requests are allowed at an even pace, and this many may come early.'
+                            format: int32
+                            minimum: 0
+                            maximum: 100000000
+                          scope:
+                            type: string
+                            enum:
+                              - proxy
+                              - fleet
+                            description: '`fleet` applies the rate to all proxies together; requests never wait then. Default: `proxy`, each proxy allows the full rate.'
                         x-kubernetes-preserve-unknown-fields: true
                         description: A resilience policy.
                         required:

@@ -1016,6 +1016,10 @@ spec:
                                   type: string
                                   maxLength: 1024
                                   description: Name of a `CircuitBreaker` policy of the pipeline.
+                                rateLimiterPolicy:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Name of a `RateLimiter` policy of the pipeline.
                                 timeLimiterPolicy:
                                   type: string
                                   maxLength: 1024

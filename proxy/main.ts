@@ -22,6 +22,7 @@ import {
   describeUnits,
   describeRequest,
 } from '#proxy/runtime/debug.ts';
+import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
 import { manageCache } from '#proxy/runtime/cache.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
@@ -85,6 +86,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   taken = () => runtime.notReady();
   registerMetrics(metrics, serving);
   registerTlsMetrics(metrics, serving.series);
+  registerLimitMetrics(metrics, runtime.memory.budgets);
   run.use(manageCache(serving, { log, metrics }));
   run.use(watchDescriptors({ log, clients: serving.clients }));
   admin.debug('units', (query) => describeUnits(runtime, query));

@@ -34,6 +34,8 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/http1': { rooms: ['proxy/exchange', 'proxy/http', 'proxy/primitives'] },
   'proxy/http2': { rooms: ['proxy/exchange', 'proxy/http', 'proxy/primitives'] },
   'proxy/listeners': { rooms: ['proxy/exchange', 'proxy/http', 'proxy/http1', 'proxy/http2', ...contract] },
+  // Counts requests for rate limits, in one proxy and over all of them.
+  'proxy/limits': { rooms: ['proxy/exchange', ...contract] },
   'proxy/router': { rooms: ['proxy/exchange', ...contract] },
   'proxy/pipeline': {
     rooms: [
@@ -51,6 +53,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/http',
       'proxy/http1',
       'proxy/http2',
+      'proxy/limits',
       'proxy/threads/thread-messages.ts',
       ...contract,
     ],
@@ -75,6 +78,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/compression',
       'proxy/exchange',
       'proxy/jwt',
+      'proxy/limits',
       'proxy/passwords',
       'proxy/pipeline',
       'proxy/template',
@@ -117,7 +121,9 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: [
       'proxy/cache/memory.ts',
       'proxy/exchange',
+      'proxy/limits',
       'proxy/listeners',
+      'proxy/pipeline/clock.ts',
       'proxy/process',
       'proxy/sources/unit-blocks.ts',
       ...contract,
@@ -149,7 +155,9 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/exchange',
       'proxy/filters/index.ts',
       'proxy/http',
+      'proxy/limits',
       'proxy/listeners',
+      'proxy/pipeline/clock.ts',
       'proxy/process',
       'proxy/records',
       'proxy/sources/disk.ts',

@@ -1,11 +1,14 @@
 // The page of limits. All figures are read from the code that enforces them, so that the page is always right.
 
-import { maxUnitBytes } from '#proxy/contract/messages.ts';
+import { maxSharedBudgets } from '#proxy/contract/budget-use.ts';
+import { maxStates } from '#proxy/contract/live-state.ts';
+import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
 import { maxUntaken } from '#proxy/http2/connection.ts';
 import { http2Limits as http2 } from '#proxy/http2/limits.ts';
+import { maxBudgets } from '#proxy/limits/budget-table.ts';
 import { longestHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
@@ -290,6 +293,24 @@ function processes(): Row[] {
       size(webhookBounds.body),
       none,
       '413: the object is stored without validation, and its conditions report errors',
+    ],
+    [
+      'counters of all rate limits with `scope: fleet`, one for each route or client in a period',
+      `${count(maxBudgets)}; from half of that on, a few clients find no room`,
+      none,
+      'further clients are limited per proxy; `easegress_filter_events_total{event="crowded"}`',
+    ],
+    [
+      'such counters that proxies share in one round',
+      count(maxSharedBudgets),
+      none,
+      'the others wait for a later round, with an equal share on each proxy; `easegress_proxy_limit_shares_truncated`',
+    ],
+    [
+      'live states in `easegress status`',
+      `${count(maxStates)}, or ${size(maxReportBytes)}`,
+      none,
+      'the output says that the list is incomplete',
     ],
   ];
 }

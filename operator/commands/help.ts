@@ -34,7 +34,7 @@ describes such filters.
   ),
   status: page(
     'status [-f PATH …]',
-    'Shows which objects are accepted, resolved and served, and with --debug which proxies are behind and why. Exit code 1 if\nan object is not served as it specifies.\n',
+    'Shows which objects are accepted, resolved and served, and with --debug which proxies are behind and why, and the\nstate of breakers, servers, caches and limits. Exit code 1 if an object is not served as it specifies.\n',
     describeFlags(z.strictObject(statusFields), { first: [places] }),
   ),
   explain: page(

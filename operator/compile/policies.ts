@@ -1,7 +1,7 @@
 // What the resilience policies that a pool names say in its upstream unit.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
-import type { Pool } from '#proxy/filters/schemas.ts';
+import { rateOf, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
 
@@ -12,11 +12,12 @@ type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;
 export function policiesOf(
   pool: Pool,
   policies: readonly ResiliencePolicy[],
-): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit'> {
+): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit' | 'rate'> {
   const named = <K extends Kind>(kind: K, name: string | undefined): PolicyOf<K> | undefined =>
     policies.find((policy): policy is PolicyOf<K> => policy.kind === kind && policy.name === name);
   const retry = named('Retry', pool.retryPolicy);
   const breaker = named('CircuitBreaker', pool.circuitBreakerPolicy);
+  const rate = named('RateLimiter', pool.rateLimiterPolicy);
   const limiter = named('TimeLimiter', pool.timeLimiterPolicy);
   const timeLimit = limiter === undefined ? 0 : durationMs(limiter.timeoutDuration);
   // Pools of GRPCProxy have no such field.
@@ -25,6 +26,7 @@ export function policiesOf(
     ...(retry === undefined ? {} : { retry: retryOf(retry, codes) }),
     ...(breaker === undefined ? {} : { breaker: breakerOf(breaker, codes) }),
     ...(timeLimit === 0 ? {} : { timeLimit }),
+    ...(rate === undefined ? {} : { rate: rateOf(rate) }),
   };
 }
 

@@ -40,6 +40,7 @@ const takenFromPool = [
   'retryPolicy',
   'circuitBreakerPolicy',
   'timeLimiterPolicy',
+  'rateLimiterPolicy',
 ];
 const takenFromFilter = ['mtls', 'maxIdleConns', 'maxIdleConnsPerHost', 'serverMaxBodySize', 'serverMaxHeaderFields'];
 
@@ -233,6 +234,7 @@ function policyFindings({ policies, place }: PooledFilter, use: PoolUse): Diagno
     ['retryPolicy', 'Retry', pool.retryPolicy ?? ''],
     ['circuitBreakerPolicy', 'CircuitBreaker', pool.circuitBreakerPolicy ?? ''],
     ['timeLimiterPolicy', 'TimeLimiter', pool.timeLimiterPolicy ?? ''],
+    ['rateLimiterPolicy', 'RateLimiter', pool.rateLimiterPolicy ?? ''],
   ] as const;
   return wanted.flatMap(([field, kind, name]) => {
     if (name === '' || policies.some((policy) => policy.name === name && policy.kind === kind)) return [];

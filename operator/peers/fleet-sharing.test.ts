@@ -10,11 +10,13 @@ import { fleetIntervalMs } from '#proxy/contract/fleet-topics.ts';
 import { createMetrics } from '#proxy/process/metrics.ts';
 import { systemClock, type Clock } from '#proxy/process/clock.ts';
 import { Fleet } from '#proxy/runtime/fleet.ts';
+import { LiveStates } from '#proxy/runtime/live-states.ts';
 import { FakeSink } from '#test/support/fake-sink.ts';
 import { until } from '#test/support/fleet.ts';
 import { silent, sourceFor } from '#test/support/push-operator.ts';
 import { peerToken, startReplicas, type Replica } from '#test/support/peer-replicas.ts';
 import { registerFleetMetrics } from './fleet-metrics.ts';
+import { describeStates } from './fleet-states.ts';
 
 /** Rounds follow each other at once; everything else takes its time. */
 const clock: Clock = {
@@ -92,6 +94,23 @@ it('is the same at every proxy, whichever operator it is connected to, and survi
   p.load = { web: 100 };
   await until('many rounds have gone by', () => (p.fleet.state('requests')?.ageMs ?? 0) > 200);
   expect([p.heard, q.heard]).toEqual([{ web: 12 }, { web: 12 }]);
+});
+
+it('shows the live states of all proxies at every replica, and sends them to no proxy', async () => {
+  await using run = new AsyncDisposableStack();
+  const { replicas, connect, lead } = await world(run);
+  const open = { unit: 'u', kind: 'breaker', subject: 'circuit breaker', state: 'open', degraded: true, reason: '' };
+  const states = new LiveStates({ ofThreads: () => Promise.resolve([open]), unit: () => undefined });
+  const [p, q] = [new Proxy({}), new Proxy({})];
+  for (const { fleet } of [p, q]) fleet.reports('states', () => states.part());
+  lead(replicas[0]);
+  await connect(p, replicas[0]);
+  await connect(q, replicas[1]);
+  for (const { sessions, peers } of replicas) {
+    await until('it knows both', async () => (await describeStates(sessions, peers.fleet)).proxies === 2);
+    expect((await describeStates(sessions, peers.fleet)).states).toMatchObject([{ ...open, proxies: 2 }]);
+  }
+  expect(p.fleet.state('states')).toBeNull();
 });
 
 function same(a: unknown, b: unknown): boolean {

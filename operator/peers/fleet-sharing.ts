@@ -1,24 +1,27 @@
 // Merges what proxies report (proxy/contract/fleet-topics.ts) and returns the result to all of them:
 //
-//   proxies ─▶ their replica ─▶ leader ─▶ every replica ─▶ proxies          every five seconds
+//   proxies ─▶ their replica ─▶ leader ─▶ every replica ─▶ proxies          every five seconds, or several times a second
 //
 // Lossy: whatever is not sent now is sent anew the next time. A new leader waits until the others had time to report, and
 // as long as there is no leader, proxies keep the last result.
 
 import {
+  fastIntervalMs,
   fleetIntervalMs,
   fleetTopics,
+  isFast,
   isTopic,
   type FleetState,
   type TopicName,
 } from '#proxy/contract/fleet-topics.ts';
 import type { Clock } from '#proxy/process/clock.ts';
-import { FleetParts, fleetOf, type FleetPlace, type MergedState } from '#operator/publish/fleet-parts.ts';
+import { FleetParts, fleetOf, keyOf, type FleetPlace, type MergedState } from '#operator/publish/fleet-parts.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { FleetMessage } from './messages.ts';
 
 /** Rounds in which a new leader only listens. */
 const silentRounds = 2;
+const trailingRounds = 10;
 
 /** The way to the other replicas. */
 export interface Replicas {
@@ -29,24 +32,31 @@ export interface Replicas {
   tellLeader(message: FleetMessage): void;
 }
 
+type OwnProxies = Pick<Sessions, 'reported' | 'share'>;
+
 export class FleetSharing implements Disposable {
   /** Keys that were beyond the bound of their topic in the last round, by topic. */
   readonly dropped = new Map<string, number>();
-  private readonly sessions: Sessions;
+  private readonly sessions: OwnProxies;
   private readonly clock: Clock;
   /** Null = there are no others. */
   private readonly replicas: Replicas | null;
   /** What other replicas reported. */
   private readonly others: FleetParts;
   private readonly results = new Map<string, FleetPlace & FleetState & { readonly at: number }>();
+  /** What the leader holds from this replica. */
+  private readonly forwarded = new Map<string, FleetPlace>();
   private rounds = 0;
+  private fastRounds = 0;
   private cancel: () => void;
+  private cancelFast: (() => void) | null = null;
 
-  constructor(sessions: Sessions, clock: Clock, replicas: Replicas | null = null) {
+  constructor(sessions: OwnProxies, clock: Clock, replicas: Replicas | null = null) {
     this.sessions = sessions;
     this.clock = clock;
     this.replicas = replicas;
     this.others = new FleetParts(() => clock.now());
+    for (const parts of [sessions.reported, this.others]) parts.onFast = () => this.scheduleFast();
     this.cancel = this.schedule();
   }
 
@@ -78,25 +88,40 @@ export class FleetSharing implements Disposable {
 
   [Symbol.dispose](): void {
     this.cancel();
+    this.cancelFast?.();
+    for (const parts of [this.sessions.reported, this.others]) parts.onFast = null;
   }
 
   private schedule(): () => void {
     return this.clock.timer(fleetIntervalMs, () => {
-      this.round();
+      this.rounds++;
+      this.round(false);
+      if (this.cancelFast === null && this.replicas?.leading === false) this.round(true);
       this.cancel = this.schedule();
     });
   }
 
-  private round(): void {
+  /** Fast rounds only run while reports arrive, and for a moment longer to pass on that a proxy has left. */
+  private scheduleFast(rounds = trailingRounds): void {
+    this.fastRounds = rounds;
+    this.cancelFast ??= this.clock.timer(fastIntervalMs, () => {
+      this.cancelFast = null;
+      this.round(true);
+      if (this.fastRounds > 0) this.scheduleFast(this.fastRounds - 1);
+    });
+  }
+
+  private round(fast: boolean): void {
     const { replicas } = this;
     if (replicas !== null && !replicas.leading) {
       this.rounds = 0;
-      for (const state of this.sessions.reported.merged()) replicas.tellLeader(messageOf(state));
+      this.forward(replicas, fast);
       return;
     }
-    if (replicas !== null && this.rounds++ < silentRounds) return;
-    for (const topic of Object.keys(fleetTopics)) this.dropped.set(topic, 0);
-    for (const state of this.sessions.reported.merged(this.others)) {
+    if (replicas !== null && this.rounds <= silentRounds) return;
+    for (const topic of Object.keys(fleetTopics))
+      if (isTopic(topic) && isFast(topic) === fast) this.dropped.set(topic, 0);
+    for (const state of this.sessions.reported.merged(this.others, fast)) {
       const { topic } = state.place;
       this.dropped.set(topic, (this.dropped.get(topic) ?? 0) + state.dropped);
       this.share(state.place, state);
@@ -104,8 +129,19 @@ export class FleetSharing implements Disposable {
     }
   }
 
+  /** Withdraws the part of a fleet whose last proxy has left this replica; the leader would count it forever. */
+  private forward(replicas: Replicas, fast: boolean): void {
+    const states = new Map(this.sessions.reported.merged(undefined, fast).map((state) => [keyOf(state.place), state]));
+    for (const [key, { place }] of states) this.forwarded.set(key, place);
+    for (const [key, place] of this.forwarded) {
+      if (isFast(place.topic) !== fast) continue;
+      replicas.tellLeader(messageOf(states.get(key) ?? { place, values: {}, proxies: 0, dropped: 0 }));
+      if (!states.has(key)) this.forwarded.delete(key);
+    }
+  }
+
   private share(place: FleetPlace, { values, proxies }: FleetState): void {
-    this.results.set(`${place.topic}\n${place.fleet}`, { ...place, values, proxies, at: this.clock.now() });
+    this.results.set(keyOf(place), { ...place, values, proxies, at: this.clock.now() });
     if (!('operatorsOnly' in fleetTopics[place.topic])) this.sessions.share(place, { values, proxies });
   }
 }

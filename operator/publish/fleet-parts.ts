@@ -1,10 +1,20 @@
-// What was reported of the topics that a fleet shares (proxy/contract/fleet-topics.ts), by whom: a proxy, or another
-// replica for all of its proxies. The newest part of each counts. It counts for ten seconds more when its sender is gone,
-// because a proxy that is sent to another replica is still there, and missing load would release limits.
+// The newest report of each sender on the topics that a fleet shares (proxy/contract/fleet-topics.ts). A sender is a proxy, or
+// another replica for all of its proxies. A silent sender counts for as long as it is connected. After that it lingers,
+// because a proxy that moves to another replica is still serving.
 
-import { fleetTopics, mergeValues, readValues, type FleetState, type TopicName } from '#proxy/contract/fleet-topics.ts';
+import {
+  fastIntervalMs,
+  fleetTopics,
+  isFast,
+  mergeValues,
+  readValues,
+  type FleetState,
+  type TopicName,
+} from '#proxy/contract/fleet-topics.ts';
 
 const lingerMs = 10_000;
+/** The share of a limit that a stopped proxy had is lost for so long. */
+const fastLingerMs = fastIntervalMs;
 
 /** One topic of the proxies that serve the same audiences; others hear nothing of it. */
 export interface FleetPlace {
@@ -36,6 +46,8 @@ export interface MergedState extends FleetState {
 }
 
 export class FleetParts {
+  /** Told of each report on a fast topic. */
+  onFast: (() => void) | null = null;
   private readonly now: () => number;
   private readonly senders = new Map<string, Sender>();
 
@@ -50,8 +62,10 @@ export class FleetParts {
     if (values === null) return;
     const { name, connection } = from;
     const parts = this.senders.get(name)?.parts ?? new Map<string, Part>();
-    parts.set(keyOf(place), { place, values, proxies: state.proxies, at: this.now() });
+    if (state.proxies === 0) parts.delete(keyOf(place));
+    else parts.set(keyOf(place), { place, values, proxies: state.proxies, at: this.now() });
     this.senders.set(name, { connection, parts, leftAt: null });
+    if (isFast(place.topic)) this.onFast?.();
   }
 
   leave(name: string, connection: object): void {
@@ -59,9 +73,9 @@ export class FleetParts {
     if (sender?.connection === connection) sender.leftAt = this.now();
   }
 
-  /** Together with what `others` hold. What nobody has reported is not among them: silence is not zero. */
-  merged(others?: FleetParts): (MergedState & { readonly place: FleetPlace })[] {
-    const all = [...this.current(), ...(others?.current() ?? [])];
+  /** The fast topics or the other ones, together with `others`. Unreported ones are left out: silence is not zero. */
+  merged(others?: FleetParts, fast = false): (MergedState & { readonly place: FleetPlace })[] {
+    const all = [...this.current(fast), ...(others?.current(fast) ?? [])];
     const places = Map.groupBy(all, ({ place }) => keyOf(place));
     return [...places.values()].flatMap((parts) => {
       const [first] = parts;
@@ -73,15 +87,17 @@ export class FleetParts {
     });
   }
 
-  private *current(): Generator<Part> {
+  private *current(fast: boolean): Generator<Part> {
     const now = this.now();
     for (const [name, { parts, leftAt }] of this.senders) {
-      if (leftAt !== null && now - leftAt >= lingerMs) this.senders.delete(name);
-      else yield* parts.values();
+      const goneMs = now - (leftAt ?? now);
+      if (goneMs >= lingerMs) this.senders.delete(name);
+      else if (!fast || goneMs < fastLingerMs)
+        yield* [...parts.values()].filter(({ place }) => isFast(place.topic) === fast);
     }
   }
 }
 
-function keyOf({ fleet, topic }: FleetPlace): string {
+export function keyOf({ fleet, topic }: FleetPlace): string {
   return `${topic}\n${fleet}`;
 }

@@ -1,6 +1,7 @@
 // Resilience policies of a pipeline, which pools refer to by name.
 
 import { z } from 'zod';
+import { checkRate, rateFields } from '#proxy/filters/schemas.ts';
 import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, integer, requiredText } from '#proxy/primitives/fields.ts';
 
@@ -61,8 +62,16 @@ const timeLimiterSchema = z.strictObject({
   ).default('1s'),
 });
 
+const rateLimiterSchema = z
+  .strictObject({
+    name,
+    kind: z.literal('RateLimiter').meta({ description: 'Limits the rate of requests to a pool.' }),
+    ...rateFields,
+  })
+  .superRefine(checkRate);
+
 export const policySchema = z
-  .discriminatedUnion('kind', [retrySchema, circuitBreakerSchema, timeLimiterSchema])
+  .discriminatedUnion('kind', [retrySchema, circuitBreakerSchema, timeLimiterSchema, rateLimiterSchema])
   .meta({ description: 'A resilience policy.' });
 
 export type ResiliencePolicy = z.infer<typeof policySchema>;

@@ -5,17 +5,20 @@
 // All of it may be lost or late: whoever uses it keeps the last result, and takes silence for no news, never for zero.
 
 import { z } from 'zod';
+import { budgetUse, joinUses, maxSharedBudgets, rankOfUse, type BudgetUse } from './budget-use.ts';
 import { joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
 import { maxReportBytes } from './messages.ts';
 
 /** Milliseconds between two reports of a topic, and between two results. */
 export const fleetIntervalMs = 5_000;
+/** The same for topics that are `fast`. */
+export const fastIntervalMs = 200;
 
 interface Merge<V> {
   readonly value: z.ZodType<V>;
   readonly join: (a: V, b: V) => V;
   /** Higher = kept rather than others. */
-  readonly rank: (value: V) => number;
+  readonly rank: (value: V, key: string) => number;
   /** The value as it is that many milliseconds later. */
   readonly later: (value: V, ms: number) => V;
 }
@@ -51,6 +54,7 @@ export const merges = {
     rank: ({ degraded }) => Number(degraded),
     later: same,
   } satisfies Merge<ReportedState>,
+  budget: { value: budgetUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<BudgetUse>,
 } as const;
 
 export interface FleetTopic {
@@ -58,6 +62,8 @@ export interface FleetTopic {
   readonly mostKeys: number;
   /** The result is not returned to proxies. */
   readonly operatorsOnly?: true;
+  /** Proxies only report such a topic while they need it. */
+  readonly fast?: true;
 }
 
 export const fleetTopics = {
@@ -65,6 +71,8 @@ export const fleetTopics = {
   requests: { merge: 'sum', mostKeys: 1_000 },
   /** See live-state.ts. */
   states: { merge: 'state', mostKeys: maxStates, operatorsOnly: true },
+  /** See budget-use.ts. */
+  limits: { merge: 'budget', mostKeys: maxSharedBudgets, fast: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 
@@ -79,6 +87,10 @@ export interface FleetState {
 
 export function isTopic(name: string): name is TopicName {
   return Object.hasOwn(fleetTopics, name);
+}
+
+export function isFast(topic: TopicName): boolean {
+  return 'fast' in fleetTopics[topic];
 }
 
 /** Null when it is not of that topic. */
@@ -117,7 +129,7 @@ export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Par
       joined.set(key, joined.has(key) ? join(joined.get(key), now) : now);
     }
   }
-  const busiest = [...joined].toSorted(([, a], [, b]) => rank(b) - rank(a)).slice(0, mostKeys);
+  const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA)).slice(0, mostKeys);
   const kept = withinBytes(busiest);
   return { values: Object.fromEntries(kept), dropped: joined.size - kept.length };
 }

@@ -14,6 +14,7 @@
 // restricts access also states `protects: true`: it is always sent, and older proxies reject the unit.
 
 import { z } from 'zod';
+import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 
 const unitName = z.string().min(1).max(1024);
@@ -328,6 +329,7 @@ export const upstreamContent = z.strictObject({
   redirects: z.number().int().min(1).optional().meta({ since: 12 }),
   /** Absent = all requests are sent. */
   breaker: upstreamBreaker.optional().meta({ since: 11 }),
+  rate: upstreamRate.optional().meta({ since: 12, protects: true }),
   /** Until the head of the answer, all attempts together. Absent = any time. */
   timeLimit: z.number().int().min(1).optional().meta({ since: 11 }),
   tls: upstreamTls,

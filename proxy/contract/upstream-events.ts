@@ -13,12 +13,21 @@ export const upstreamEvents = [
   'breaker_rejected',
   'time_limit_exceeded',
   'redirect_followed',
+  'rate_limit_refused',
+  'rate_limit_delayed',
+  'rate_limit_crowded',
 ] as const;
 
 export type UpstreamEvent = (typeof upstreamEvents)[number];
 
 /** Only upstreams with one of these fields take counters. */
-export const countingFields: readonly (keyof UpstreamContent)[] = ['retry', 'breaker', 'timeLimit', 'redirects'];
+export const countingFields: readonly (keyof UpstreamContent)[] = [
+  'retry',
+  'breaker',
+  'timeLimit',
+  'rate',
+  'redirects',
+];
 
 export function upstreamEventSeries(unit: string): string {
   return `events/${unit}`;

@@ -6,6 +6,7 @@ import type { HasStates, UnitState } from '#proxy/contract/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/contract/units.ts';
 import { ManyMap } from '#proxy/primitives/many-map.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
+import { PoolRate } from '#proxy/upstream/pool-rate.ts';
 import { UpstreamSlot } from '#proxy/upstream/slot.ts';
 import type { Forwarder, ForwarderSettings } from '#proxy/upstream/upstream.ts';
 import { createQueues, disposeQueues, type UpstreamKit, type UpstreamQueues } from '#proxy/upstream/kit.ts';
@@ -55,6 +56,7 @@ export class Upstreams {
         if (previous !== null) instance.inherit(previous);
         instance.selector?.setUnhealthy(this.unhealthy.get(name) ?? []);
         slot.current = instance;
+        this.setRate(slot, content.rate);
         previous?.dispose();
         this.forgetUses(name);
         this.contents.set(name, content);
@@ -69,6 +71,7 @@ export class Upstreams {
     if (slot === null || slot.current === null) return;
     slot.current.dispose();
     slot.current = null;
+    this.setRate(slot, undefined);
     this.forgetUses(name);
   }
 
@@ -90,6 +93,7 @@ export class Upstreams {
     for (const slot of this.slots.values()) {
       const instance: (UpstreamInstance & HasStates) | null = slot.current;
       for (const state of instance?.states?.() ?? []) yield { ...state, unit: slot.name };
+      for (const state of slot.rate?.states() ?? []) yield { ...state, unit: slot.name };
     }
   }
 
@@ -107,6 +111,19 @@ export class Upstreams {
   dispose(): void {
     for (const name of this.contents.keys()) this.remove(name);
     disposeQueues(this.queues);
+  }
+
+  private setRate(slot: UpstreamSlot, rate: UpstreamContent['rate']): void {
+    slot.rate?.dispose();
+    slot.rate = null;
+    if (rate === undefined) return;
+    const { kit } = this;
+    slot.rate = new PoolRate(slot.name, rate, {
+      now: () => (kit.common ?? kit).now(),
+      timer: (ms, run) => kit.timer(ms, run),
+      sharedByAll: (key, slots) => kit.common?.counters(key, slots) ?? new Int32Array(slots),
+      count: (event) => kit.common?.count?.(slot.name, `rate_limit_${event}`),
+    });
   }
 
   private *instancesOf(used: string): Generator<UpstreamInstance> {

@@ -48,6 +48,8 @@ export const proxyErrors = {
   UpstreamTimeout: { status: 504, source: 'upstream', layer: 'upstream' },
   UpstreamProtocol: { status: 502, source: 'upstream', layer: 'upstream' },
   UpstreamTooLarge: { status: 500, source: 'upstream', layer: 'upstream' },
+  /** Not sent, because of the RateLimiter policy of the pool. */
+  PoolRateLimited: { status: 429, source: 'internal', layer: 'upstream' },
   /** Not sent, because too many requests before it failed. */
   CircuitOpen: { status: 503, source: 'upstream', layer: 'upstream' },
   /** The origin is asked in HTTP/2, which has no Upgrade. */

@@ -11,6 +11,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import { RateLimitError } from '#proxy/limits/limit-headers.ts';
 import type {
   AbortListener,
   Deferred,
@@ -188,6 +189,10 @@ export function failCall(ctx: RequestContext, error: ProxyError): string {
     earlier.reason = '';
   }
   ctx.fail(error);
+  if (error instanceof RateLimitError && ctx.response !== null) {
+    error.addHeaders(ctx.response.headers);
+    return 'shortCircuited';
+  }
   return resultOf(error);
 }
 

@@ -113,6 +113,7 @@ export const poolSchema = z
     ).optional(),
     retryPolicy: text('Name of a `Retry` policy of the pipeline.').optional(),
     circuitBreakerPolicy: text('Name of a `CircuitBreaker` policy of the pipeline.').optional(),
+    rateLimiterPolicy: text('Name of a `RateLimiter` policy of the pipeline.').optional(),
     timeLimiterPolicy: text('Name of a `TimeLimiter` policy of the pipeline.').optional(),
     failureCodes: list(
       statusCode('A status code.'),

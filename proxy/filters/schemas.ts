@@ -81,3 +81,5 @@ const list = [
 
 /** By kind. */
 export const filterSchemas: ReadonlyMap<string, FilterSchema> = new Map(list.map((schema) => [schema.kind, schema]));
+
+export { checkRate, rateFields, rateOf } from './rate-schema.ts';

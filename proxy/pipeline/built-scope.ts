@@ -57,6 +57,7 @@ export class BuiltScope implements FilterScope {
   readonly fileRoots: readonly string[] | null;
   readonly isShared: boolean;
   readonly id: string;
+  tenant: string;
   private readonly upstreams: UpstreamsByPath;
   /** Null = the filter has none. */
   backgrounds: Backgrounds | null = null;
@@ -80,6 +81,7 @@ export class BuiltScope implements FilterScope {
     this.name = name;
     this.pipeline = unit.content.title;
     this.id = `${unit.name}/${name}`;
+    this.tenant = unit.origins[0]?.namespace ?? unit.name;
     this.upstreams = upstreams;
     this.values = values;
     this.now = kit.now;
@@ -184,6 +186,7 @@ export class BuiltScope implements FilterScope {
   /** The filter is built: values are let go of, which may be large or secret. */
   close(): void {
     this.values = null;
+    this.tenant = this.id;
     this.former = null;
     this.makeForwarder = null;
     this.kit = null;

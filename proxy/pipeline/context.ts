@@ -69,6 +69,8 @@ export class Context implements RequestContext {
   private namedRequests: Map<string, PipelineRequest> | null = null;
   private namedResponses: Map<string, PipelineResponse> | null = null;
   private hooks: ((response: PipelineResponse) => void)[] | null = null;
+  /** Shared with all branches. */
+  private doneHooks: (() => void)[] | null = null;
   /** Bodies buffered by keepBody(). */
   private keptBodies: RepeatableBody[] | null = null;
   private dataFields: Record<string, unknown> | null = null;
@@ -169,6 +171,10 @@ export class Context implements RequestContext {
     this.hooks.push(fn);
   }
 
+  onDone(fn: () => void): void {
+    (this.doneHooks ??= []).push(fn);
+  }
+
   keepBody(request: PipelineRequest): void {
     const { body } = request;
     if (body === null || this.closed) return;
@@ -217,6 +223,7 @@ export class Context implements RequestContext {
     branch.requestId = this.requestId;
     branch.arrival = this.arrival;
     branch.dataFields = this.data;
+    branch.doneHooks = this.doneHooks ??= [];
     const { requests, responses } = this;
     for (const [namespace, request] of requests) {
       branch.put(namespace, own.includes(namespace) ? request : copyOfRequest(request));
@@ -316,6 +323,11 @@ export class Context implements RequestContext {
     return defaultResponse;
   }
 
+  /** The exchange has ended. */
+  runDoneHooks(): void {
+    if (this.doneHooks !== null) for (const hook of this.doneHooks.splice(0)) hook();
+  }
+
   /** Unlike setRequest() it does not cancel the previous body, which is still in use. */
   private put(namespace: string, request: PipelineRequest | null): void {
     if (namespace === defaultNamespace) this.defaultRequest = request;
@@ -359,9 +371,20 @@ function allOf<T>(first: T | null, named: ReadonlyMap<string, T> | null): Readon
 
 /** Only the original request can be upgraded. */
 function copyOfRequest(request: PipelineRequest): PipelineRequest {
-  const { method, target, authority, scheme, headers, version, deadline } = request;
+  const { method, target, authority, scheme, headers, version, deadline, verifiedToken } = request;
   const body = shareBody(request, 'PayloadTooLarge');
-  return { method, target, authority, scheme, headers: headers.clone(), version, body, tunnel: null, deadline };
+  return {
+    method,
+    target,
+    authority,
+    scheme,
+    headers: headers.clone(),
+    version,
+    body,
+    tunnel: null,
+    deadline,
+    verifiedToken,
+  };
 }
 
 function copyOfResponse(response: PipelineResponse): PipelineResponse {

@@ -25,6 +25,8 @@ export interface PipelineRequest extends RequestHead {
   tunnel: Body | null;
   /** performance.now() when the time is over that the client gives a gRPC call; absent = none was stated. */
   deadline?: number | undefined;
+  /** The JSON Web Token of this request, once a filter has verified it. */
+  verifiedToken?: string | undefined;
 }
 
 export interface PipelineResponse extends ResponseHead {
@@ -100,6 +102,8 @@ export interface RequestContext {
   fail(error: ProxyError): void;
   /** Runs once, in reverse order of registration, before the head goes to the client, also for the gateway's own answers. */
   onResponse(fn: (response: PipelineResponse) => void): void;
+  /** Runs once when the response or tunnel has ended, or the client has left. `fn` must not throw. */
+  onDone(fn: () => void): void;
   /**
    * For a filter that answers later: handle() returns the token. A node has one token, so a second call gives the same
    * one and replaces the listener, if it states one.
@@ -120,6 +124,8 @@ export interface FilterScope {
   readonly pipeline: string;
   /** Names the filter and nothing else in this proxy; the same in all threads and unit versions. */
   readonly id: string;
+  /** Namespace of the object that the pipeline belongs to. State may only be shared within it. Only while `create` runs. */
+  readonly tenant: string;
   /** Upstream of the pool at that path of the spec (`pools[0]`). Throws when there is none: a bug of ours. */
   upstream(path: string): Upstream;
   /** False for a pool that the operator's version does not support. */

@@ -298,6 +298,7 @@ export class RequestRun {
     listener.port.requests.remove();
     this.deadline?.stop();
     this.over = true;
+    this.ctx?.runDoneHooks();
     if (this.tunnel !== null) listener.tunnels?.remove(this.tunnel);
     this.letGo();
     listener.observer.done(this.record(outcome));

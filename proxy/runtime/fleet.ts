@@ -2,8 +2,10 @@
 // questions of operators. What is reported and what can be asked is registered by whoever owns it.
 
 import {
+  fastIntervalMs,
   fleetIntervalMs,
   fleetTopics,
+  isFast,
   isTopic,
   mergeValues,
   readValues,
@@ -23,7 +25,8 @@ interface Heard extends FleetState {
   readonly at: number;
 }
 
-type Part = () => FleetValues | Promise<FleetValues>;
+/** Null = nothing to report. */
+type Part = () => FleetValues | Promise<FleetValues> | null;
 type Answer = (input: unknown, signal: AbortSignal) => unknown;
 
 export class Fleet implements FleetMember, Disposable {
@@ -32,16 +35,22 @@ export class Fleet implements FleetMember, Disposable {
   private readonly parts = new Map<TopicName, Part>();
   private readonly answers = new Map<string, Answer>();
   private readonly heard = new Map<TopicName, Heard>();
-  private cancel: () => void;
+  private readonly listeners = new Map<TopicName, (state: FleetState) => void>();
+  private readonly timers = new Map<TopicName, () => void>();
 
   constructor(kit: FleetKit) {
     this.kit = kit;
-    this.cancel = this.schedule();
   }
 
   /** `part` is asked each time that the topic is reported. */
   reports(topic: TopicName, part: Part): void {
     this.parts.set(topic, part);
+    if (!this.timers.has(topic)) this.schedule(topic);
+  }
+
+  /** `listener` gets each result of the topic. */
+  listens(topic: TopicName, listener: (state: FleetState) => void): void {
+    this.listeners.set(topic, listener);
   }
 
   /** `answer` may take its time; its result must be JSON. */
@@ -64,13 +73,15 @@ export class Fleet implements FleetMember, Disposable {
 
   /** At once, so that a proxy which came from another operator is missing for no time. */
   connected(): void {
-    this.tell();
+    for (const topic of this.parts.keys()) this.tell(topic);
   }
 
   hear(name: string, { values, proxies }: FleetState): void {
     if (!isTopic(name)) return;
     const read = readValues(fleetTopics[name], values);
-    if (read !== null) this.heard.set(name, { values: read, proxies, at: this.kit.now() });
+    if (read === null) return;
+    this.heard.set(name, { values: read, proxies, at: this.kit.now() });
+    this.listeners.get(name)?.({ values: read, proxies });
   }
 
   async answer(question: string, input: unknown, signal: AbortSignal): Promise<unknown> {
@@ -80,23 +91,21 @@ export class Fleet implements FleetMember, Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.cancel();
+    for (const cancel of this.timers.values()) cancel();
   }
 
-  private schedule(): () => void {
-    return this.kit.timer(fleetIntervalMs, () => {
-      this.tell();
-      this.cancel = this.schedule();
+  private schedule(topic: TopicName): void {
+    const cancel = this.kit.timer(isFast(topic) ? fastIntervalMs : fleetIntervalMs, () => {
+      this.tell(topic);
+      this.schedule(topic);
     });
+    this.timers.set(topic, cancel);
   }
 
-  private tell(): void {
-    if (this.report === null) return;
-    for (const [topic, part] of this.parts) {
-      const values = part();
-      if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
-      else this.send(topic, values);
-    }
+  private tell(topic: TopicName): void {
+    const values = this.parts.get(topic)?.() ?? null;
+    if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
+    else if (values !== null) this.send(topic, values);
   }
 
   private send(topic: TopicName, values: FleetValues): void {

@@ -1,9 +1,11 @@
 // Puts the main thread's side together from settings: counters, resolver, threads, runtime.
 
+import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { closeSync, openSync } from 'node:fs';
 import { CacheManager } from '#proxy/cache/manager.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
+import { processNow } from '#proxy/pipeline/clock.ts';
 import { clientsFor, descriptorLimit } from '#proxy/process/descriptors.ts';
 import { memoryFor, memoryLimit } from '#proxy/process/memory-room.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
@@ -20,6 +22,7 @@ import type { AccessLogFormat } from '#proxy/records/observer.ts';
 import { cacheBytesFor } from './cache.ts';
 import { shareFigures } from './fleet-figures.ts';
 import { poolStates } from './pool-reports.ts';
+import { shareLimits } from './fleet-limits.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
 import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
@@ -146,6 +149,7 @@ export async function startServing(
   });
   runtime.states.add(() => poolStates(runtime.pools, now()));
   shareFigures(runtime, series, now);
+  shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
   return { runtime, series, cache, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
 }
 

@@ -11,8 +11,8 @@ const word = { lock: 0, next: 1, entries: 2, lost: 3, directory: 4 } as const;
 const entryWords = 4;
 const directoryEntries = 16_384;
 const firstCounter = word.directory + directoryEntries * entryWords;
-/** More than half of it is for the table of clients that limits by client share. */
-const defaultWords = 7 * 1024 * 1024;
+/** The tables of rate limits take 5.4 Mi words of it. */
+const defaultWords = 9 * 1024 * 1024;
 /** A thread that was ended while it held the lock holds it for no longer than this. */
 const lockPatienceMs = 1000;
 

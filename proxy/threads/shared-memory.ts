@@ -1,11 +1,14 @@
 // Memory that all data threads see, as main hands it out: the arena of counters, pages of request counters, the
 // figures of each listener (proxy/listeners/figures.ts), and the connections of each client and of all.
 
+import { randomInt } from 'node:crypto';
 import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-places.ts';
 import { createClientCounters, forgetClients } from '#proxy/listeners/client-places.ts';
 import { figure, figuresOf, sumOf, wordsFor } from '#proxy/listeners/figures.ts';
+import { BudgetTable, budgetTableKey, budgetTableWords } from '#proxy/limits/budget-table.ts';
+import { processNow } from '#proxy/pipeline/clock.ts';
 import type { SeriesTable } from '#proxy/process/series-table.ts';
-import { createArena } from './shared-arena.ts';
+import { createArena, SharedArena } from './shared-arena.ts';
 import type { SharedBlock } from './thread-messages.ts';
 
 export const seriesKey = 'series/';
@@ -13,6 +16,8 @@ export const connectionsKey = 'connections/';
 
 export class SharedMemory {
   readonly arena = createArena();
+  /** Of fleet-wide rate limits. It is the first entry of the arena, so it always has room. */
+  readonly budgets = new BudgetTable(new SharedArena(this.arena, () => {}).counters(budgetTableKey, budgetTableWords));
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;
   /** Connections of all clients. */
@@ -24,6 +29,7 @@ export class SharedMemory {
   private readonly told: number[] = [];
 
   constructor(series: SeriesTable, threads: number) {
+    this.budgets.initialize(Date.now() - processNow(), randomInt(2 ** 32));
     this.series = series;
     this.threads = threads;
     this.addresses = createAddressTable(threads);

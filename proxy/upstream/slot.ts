@@ -2,12 +2,15 @@
 // pipelines which refer to it need not be built again; calls under way stay with the instance that took them.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
+import type { PoolRate } from './pool-rate.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
 export class UpstreamSlot implements Upstream {
   readonly name: string;
   current: UpstreamInstance | null = null;
+  /** It is kept here so that requests which have waited go to the instance that is current by then. */
+  rate: PoolRate | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -18,6 +21,10 @@ export class UpstreamSlot implements Upstream {
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
+    return this.rate === null ? this.forward(request, callbacks) : this.rate.send(request, callbacks, this);
+  }
+
+  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
     if (this.current !== null) return this.current.send(request, callbacks);
     callbacks.error(new ProxyError('NoEndpoint', `${this.name} does not exist`));
     return noCall;

@@ -98,6 +98,7 @@ const grpcPoolSchema = z
       .meta({ description: 'Makes this a candidate pool, which handles only matching calls.' })
       .optional(),
     circuitBreakerPolicy,
+    rateLimiterPolicy: poolSchema.shape.rateLimiterPolicy,
     healthCheck: grpcHealthCheckSchema.optional(),
     ...commonPoolFields,
     spanName,

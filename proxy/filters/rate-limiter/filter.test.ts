@@ -39,6 +39,42 @@ describe('RateLimiter', () => {
     expect(it.send().response?.headers.get('retry-after')).toBe('90');
   });
 
+  it.each([
+    [undefined, 'proxy', [null, null, '"p";r=0;t=1']],
+    [undefined, 'fleet', ['"p";r=1;t=1', '"p";r=0;t=1', '"p";r=0;t=1']],
+    ['always', 'proxy', ['"p";r=1;t=1', '"p";r=0;t=1', '"p";r=0;t=1']],
+    ['never', 'fleet', [null, null, null]],
+  ])('sends RateLimit with rateLimitHeaders %s and scope %s', (rateLimitHeaders, scope, expected) => {
+    const it = bench({ ...all, rateLimitHeaders, policies: [{ ...twoPerSecond, scope }] });
+    const sent = [it.send(), it.send(), it.send()].map(({ ctx }) => {
+      const response = ctx.answer ?? { status: 200, reason: '', headers: new HeaderList(), body: null };
+      ctx.runResponseHooks(response);
+      return response.headers.get('ratelimit') ?? null;
+    });
+    expect(sent).toEqual(expected);
+  });
+
+  it('states any name and period in a valid RateLimit-Policy', () => {
+    const name = 'ü"\r\n';
+    const policies = [{ ...twoPerSecond, name, limitForPeriod: 1, limitRefreshPeriod: '10ms' }];
+    const it = bench({ ...all, defaultPolicyRef: name, policies });
+    it.send();
+    expect(it.send().response?.headers.get('ratelimit-policy')).toBe('"%C3%BC%22%0D%0A";q=100;w=1');
+  });
+
+  it('neither limits nor counts exempt networks, and refuses others with the chosen status', () => {
+    const it = bench({ ...all, exemptIPs: ['10.0.0.0/8'], statusCode: 503 });
+    const runs = ['10.0.0.1', '192.0.2.1', '192.0.2.1', '10.0.0.1', '192.0.2.1'].map((realIp) =>
+      it.send('/', {}, (ctx) => Object.assign(ctx, { realIp })),
+    );
+    expect(runs.map(({ response }) => response?.status ?? 0)).toEqual([0, 0, 0, 0, 503]);
+    expect(runs[4]?.ctx.failure).toMatchObject({ code: 'RateLimited', status: 503 });
+  });
+
+  it.each([{ burst: 5 }, { timeoutDuration: '2s' }])('does not accept %j for the whole fleet', (more) => {
+    expect(() => bench({ ...all, policies: [{ ...twoPerSecond, scope: 'fleet', ...more }] })).toThrow('scope: fleet');
+  });
+
   it('changes a response that is there already and keeps its body and headers', () => {
     const it = bench(all);
     it.send();

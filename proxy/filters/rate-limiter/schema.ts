@@ -1,10 +1,10 @@
 // Fields of the RateLimiter filter, which limits the request rate by method and path.
 
 import { z } from 'zod';
-import { durationField, parseDuration } from '#proxy/primitives/duration.ts';
-import { integer, list, methodList, requiredText, text } from '#proxy/primitives/fields.ts';
+import { cidrField, integer, list, methodList, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { headerName } from '../header-schema.ts';
+import { checkRate, rateFields } from '../rate-schema.ts';
 import { stringMatcherSchema } from '../string-matcher-schema.ts';
 
 const limitBySchema = z
@@ -15,26 +15,37 @@ const limitBySchema = z
       .optional(),
     header: headerName('Counts by the value of this request header, such as an API key.').optional(),
     cookie: requiredText('Counts by the value of this cookie.', 256).optional(),
+    claim: requiredText(
+      'Counts by this claim of the JWT that an earlier Validator has verified, such as `sub` or `org.id`.',
+      256,
+    ).optional(),
   })
-  .refine((by) => Object.keys(by).length === 1, { error: 'one of `clientAddress: true`, `header` and `cookie`' });
+  .refine((by) => Object.keys(by).length === 1, {
+    error: 'one of `clientAddress: true`, `header`, `cookie` and `claim`',
+  });
 
-const policySchema = z.strictObject({
-  name: requiredText('Name of the policy, for `policyRef`.', 256),
-  timeoutDuration: durationField('How long a request may wait for a later period before it is rejected.').default(
-    '100ms',
-  ),
-  limitRefreshPeriod: durationField('Length of a period.')
-    .refine((period) => parseDuration(period) !== 0, { error: 'a duration above zero, such as `10ms`' })
-    .default('10ms'),
-  limitForPeriod: integer('Number of requests allowed per period.', 1, 1_000_000_000).default(50),
-  limitBy: limitBySchema
-    .meta({
-      description:
-        'Gives each client its own limit. Requests without the header or cookie are counted by client address.',
-      protects: true,
-    })
-    .optional(),
-});
+const policySchema = z
+  .strictObject({
+    name: requiredText('Name of the policy, for `policyRef`.', 256),
+    ...rateFields,
+    maxConcurrent: integer(
+      'Also limits the requests in progress on each proxy, until their response or tunnel ends.',
+      1,
+      1_000_000_000,
+    ).optional(),
+    group: requiredText(
+      'Policies with the same group and the same limits share their counters, in all pipelines of the namespace.',
+      512,
+    ).optional(),
+    limitBy: limitBySchema
+      .meta({
+        description:
+          'Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.',
+        protects: true,
+      })
+      .optional(),
+  })
+  .superRefine(checkRate);
 
 const spec = z.strictObject({
   policies: list(policySchema, 1000, 'Rate limits by name.').default([]),
@@ -50,6 +61,19 @@ const spec = z.strictObject({
   )
     .min(1)
     .meta({ protects: true }),
+  exemptIPs: list(
+    cidrField('An address or network.'),
+    10_000,
+    'Clients that are neither limited nor counted.',
+  ).optional(),
+  statusCode: statusCode('Status of refused requests. Default: 429.', 400).optional(),
+  rateLimitHeaders: z
+    .enum(['always', 'refused', 'never'])
+    .meta({
+      description:
+        'Which responses get `RateLimit` and `RateLimit-Policy`. Default: `always` for policies with `scope: fleet`, else `refused`.',
+    })
+    .optional(),
 });
 
 export const rateLimiterSchema = defineFilterSchema({
@@ -57,7 +81,7 @@ export const rateLimiterSchema = defineFilterSchema({
   description: 'Limits the request rate and rejects further requests with 429.',
   spec,
   results: ['rateLimited'],
-  events: ['refused', 'delayed', 'crowded'],
+  events: ['refused', 'delayed', 'crowded', 'anonymous'],
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
@@ -91,3 +115,4 @@ export const rateLimiterSchema = defineFilterSchema({
 });
 
 export type RateLimiterSpec = z.infer<typeof spec>;
+export type LimitBy = z.infer<typeof limitBySchema>;

@@ -22,10 +22,17 @@ class Tokens {
   }
 
   /** `accept` says whether a valid one is good enough. */
-  judge(token: string | null, accept: (valid: ValidToken) => Refusal | null): Refusal | null | Promise<Refusal | null> {
+  judge(
+    request: PipelineRequest,
+    token: string | null,
+    accept: (valid: ValidToken) => Refusal | null,
+  ): Refusal | null | Promise<Refusal | null> {
     if (token === null || token === '') return this.missing;
-    const verdict = (judged: ValidToken | TokenFault): Refusal | null =>
-      typeof judged === 'string' ? this.refusalOf(judged) : accept(judged);
+    const verdict = (judged: ValidToken | TokenFault): Refusal | null => {
+      if (typeof judged === 'string') return this.refusalOf(judged);
+      request.verifiedToken = token;
+      return accept(judged);
+    };
     const judged = this.rules.judge(token);
     return judged instanceof Promise ? judged.then(verdict) : verdict(judged);
   }
@@ -50,9 +57,10 @@ export class JwtCheck implements Check {
     this.cookie = spec.cookieName ?? '';
   }
 
-  check({ headers }: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+    const { headers } = request;
     const cookie = this.cookie === '' ? '' : cookieOf(headers, this.cookie);
-    return this.tokens.judge(cookie === '' ? credentialsOf(headers, 'bearer') : cookie, acceptAll);
+    return this.tokens.judge(request, cookie === '' ? credentialsOf(headers, 'bearer') : cookie, acceptAll);
   }
 }
 
@@ -65,8 +73,9 @@ export class AccessTokenCheck implements Check {
     this.tokens = new Tokens(spec, scope);
   }
 
-  check({ headers }: PipelineRequest): Refusal | null | Promise<Refusal | null> {
-    return this.tokens.judge(credentialsOf(headers, 'bearer'), (valid) =>
+  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+    const { headers } = request;
+    return this.tokens.judge(request, credentialsOf(headers, 'bearer'), (valid) =>
       nameUser(headers, valid) ? null : this.tokens.refusalOf('malformed'),
     );
   }

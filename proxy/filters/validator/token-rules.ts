@@ -4,6 +4,7 @@
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
+import { claimValues } from '#proxy/jwt/claims.ts';
 import type { JwtKeys } from '#proxy/jwt/keys.ts';
 import { checkToken, isFault, type JwtClaims, jwtFaults } from '#proxy/jwt/token.ts';
 import type { TokenSpec } from './jwt-schema.ts';
@@ -84,9 +85,10 @@ export class TokenRules {
 
   private claimFault(claims: JwtClaims): TokenFault | null {
     if (this.issuer !== '' && claims['iss'] !== this.issuer) return 'issuer';
-    const isForUs = this.audiences.length === 0 || textsOf(claims['aud']).some((each) => this.audiences.includes(each));
+    const isForUs =
+      this.audiences.length === 0 || claimValues(claims, 'aud').some((each) => this.audiences.includes(each));
     if (!isForUs) return 'audience';
-    return this.claims.every(([name, test]) => valuesOf(claims, name).some(test)) ? null : 'claims';
+    return this.claims.every(([name, test]) => claimValues(claims, name).some(test)) ? null : 'claims';
   }
 }
 
@@ -96,25 +98,4 @@ export function scopeOf({ scope, scp }: JwtClaims): string {
     .flat()
     .filter((each) => typeof each === 'string')
     .join(' ');
-}
-
-/** `realm_access.roles` may be the name of a claim, or lead into one. */
-function valuesOf(claims: JwtClaims, name: string): string[] {
-  let value: unknown = claims;
-  if (Object.hasOwn(claims, name)) value = claims[name];
-  else for (const part of name.split('.')) value = memberOf(value, part);
-  // RFC 8693 4.2: scopes are separated by spaces. Conditions on `scp` may also match its whole text.
-  if (name === 'scp' && typeof value === 'string') return [value, ...value.split(' ')];
-  return name === 'scope' && typeof value === 'string' ? value.split(' ') : textsOf(value);
-}
-
-function memberOf(value: unknown, name: string): unknown {
-  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
-  return (value as Readonly<Record<string, unknown>>)[name];
-}
-
-/** Reads a string, number or boolean, or a list of them. */
-function textsOf(value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap((each: unknown) => (Array.isArray(each) ? [] : textsOf(each)));
-  return ['string', 'number', 'boolean'].includes(typeof value) ? [String(value)] : [];
 }

@@ -545,6 +545,10 @@ spec:
                         type: string
                         maxLength: 1024
                         description: Name of a `CircuitBreaker` policy of the pipeline.
+                      rateLimiterPolicy:
+                        type: string
+                        maxLength: 1024
+                        description: Name of a `RateLimiter` policy of the pipeline.
                       healthCheck:
                         type: object
                         properties:
@@ -1609,6 +1613,10 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Name of a `CircuitBreaker` policy of the pipeline.
+                    rateLimiterPolicy:
+                      type: string
+                      maxLength: 1024
+                      description: Name of a `RateLimiter` policy of the pipeline.
                     timeLimiterPolicy:
                       type: string
                       maxLength: 1024
@@ -1967,6 +1975,22 @@ spec:
                         type: integer
                         description: Number of requests allowed per period.
                         format: int32
+                      burst:
+                        type: integer
+                        description: 'Makes the limit a leaky bucket: requests are allowed at an even pace, and this many may come early.'
+                        format: int32
+                      scope:
+                        type: string
+                        description: '`fleet` applies the rate to all proxies together; requests never wait then. Default: `proxy`, each proxy allows the full rate.'
+                        maxLength: 1024
+                      maxConcurrent:
+                        type: integer
+                        description: Also limits the requests in progress on each proxy, until their response or tunnel ends.
+                        format: int32
+                      group:
+                        type: string
+                        maxLength: 512
+                        description: Policies with the same group and the same limits share their counters, in all pipelines of the namespace.
                       limitBy:
                         type: object
                         properties:
@@ -1981,7 +2005,11 @@ spec:
                             type: string
                             maxLength: 256
                             description: Counts by the value of this cookie.
-                        description: Gives each client its own limit. Requests without the header or cookie are counted by client address.
+                          claim:
+                            type: string
+                            maxLength: 256
+                            description: Counts by this claim of the JWT that an earlier Validator has verified, such as `sub` or `org.id`.
+                        description: Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.
                         x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
                   description: Rate limits by name.
@@ -2031,6 +2059,23 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   description: Requests to limit. The first matching entry applies; each entry has its own counter. Requests that match no entry are not limited.
                   x-kubernetes-list-type: atomic
+                exemptIPs:
+                  maxItems: 10000
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
+                    description: An address or network.
+                  description: Clients that are neither limited nor counted.
+                  x-kubernetes-list-type: atomic
+                statusCode:
+                  type: integer
+                  description: Depends on the filter kind.
+                  format: int32
+                rateLimitHeaders:
+                  type: string
+                  description: 'Which responses get `RateLimit` and `RateLimit-Policy`. Default: `always` for policies with `scope: fleet`, else `refused`.'
+                  maxLength: 1024
                 match:
                   type: string
                   maxLength: 4096
@@ -2043,10 +2088,6 @@ spec:
                   type: string
                   maxLength: 4096
                   description: Replacement for each match. `$1` and `${name}` insert groups of the expression.
-                statusCode:
-                  type: integer
-                  description: Status code. Only 307 and 308 make clients keep the method and body.
-                  format: int32
                 scheme:
                   type: string
                   description: New scheme.

@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { ClientLimiters, clientTableWords } from './client-limiters.ts';
-import { type LimiterPolicy, limiterSlots, refused } from './limiter.ts';
+import { ClientLimiters } from './client-limiters.ts';
+import { clientTableWords } from './client-table.ts';
+import { type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
+import { refused } from './meter.ts';
 
 const newTable = (): Int32Array => new Int32Array(new SharedArrayBuffer(clientTableWords * 4));
 const crowded = { count: 0 };
 
 function limiters(table = newTable(), policy: Partial<LimiterPolicy> = {}, owner = 'a'): ClientLimiters {
   const crowd = new Int32Array(new SharedArrayBuffer(limiterSlots * 4));
-  return new ClientLimiters({ timeout: 0, period: 1000, perCycle: 2, ...policy }, owner, {
+  return new ClientLimiters(new Permissions({ timeout: 0, period: 1000, perCycle: 2, ...policy }, 0), owner, {
     table,
     crowd,
     onCrowd: () => crowded.count++,

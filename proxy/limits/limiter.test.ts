@@ -1,17 +1,18 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
-import { Limiter, type LimiterPolicy, limiterSlots, refused } from './limiter.ts';
+import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
+import { refused } from './meter.ts';
 
 const block = (): Int32Array => new Int32Array(new SharedArrayBuffer(limiterSlots * 4));
 
 function limiter(policy: Partial<LimiterPolicy> = {}, createdAt = 5000, state = block()): Limiter {
-  return new Limiter({ timeout: 0, period: 10, perCycle: 3, ...policy }, state, createdAt);
+  return new Limiter(Permissions.since({ timeout: 0, period: 10, perCycle: 3, ...policy }, state, createdAt), state);
 }
 
 /** What `count` requests at `now` get. */
 function take(from: Limiter, now: number, count: number): number[] {
-  return Array.from({ length: count }, () => from.take(now));
+  return Array.from({ length: count }, () => from.take('', now));
 }
 
 describe('a limiter without waiting', () => {
@@ -50,8 +51,8 @@ describe('a limiter with waiting', () => {
     expect(it.retryAfter(5000)).toBe(0);
     take(it, 5000, 6);
     expect(it.retryAfter(5004)).toBe(6);
-    expect(it.take(5009)).toBe(refused);
-    expect(it.take(5010)).toBe(10);
+    expect(it.take('', 5009)).toBe(refused);
+    expect(it.take('', 5010)).toBe(10);
   });
 });
 
@@ -59,20 +60,25 @@ describe('the state of a limiter', () => {
   it('is one for all threads that share the memory, with the first one to set the cycles', () => {
     const state = block();
     const [first, second] = [limiter({}, 5000, state), limiter({}, 5007, state)];
-    expect([first.take(5008), second.take(5008), first.take(5008), second.take(5008)]).toEqual([0, 0, 0, refused]);
-    expect(second.take(5010)).toBe(0);
+    expect([first.take('', 5008), second.take('', 5008), first.take('', 5008), second.take('', 5008)]).toEqual([
+      0,
+      0,
+      0,
+      refused,
+    ]);
+    expect(second.take('', 5010)).toBe(0);
   });
 
   it('gives each permission once, however many threads ask at the same time', async () => {
     const state = block();
     const code = `
       const { parentPort, workerData } = require('node:worker_threads');
-      import(workerData.file).then(({ Limiter }) => {
-        const limiter = new Limiter({ timeout: 0, period: 1000, perCycle: 500_000 }, workerData.state, 5000);
+      import(workerData.file).then(({ Limiter, Permissions }) => {
+        const limiter = new Limiter(Permissions.since({ timeout: 0, period: 1000, perCycle: 500_000 }, workerData.state, 5000), workerData.state);
         parentPort.postMessage('ready');
         parentPort.once('message', () => {
           let given = 0;
-          for (let i = 0; i < 500_000; i++) if (limiter.take(5000 + i / 1000) === 0) given++;
+          for (let i = 0; i < 500_000; i++) if (limiter.take('', 5000 + i / 1000) === 0) given++;
           parentPort.postMessage(given);
         });
       });`;
@@ -92,8 +98,8 @@ describe('the state of a limiter', () => {
     const state = block();
     const [first, second] = [limiter({}, 5000, state), limiter({}, 5000, state)];
     expect(take(first, 5010, 3)).toEqual([0, 0, 0]);
-    expect(second.take(5009.99)).toBe(refused);
-    expect(first.take(5010)).toBe(refused);
+    expect(second.take('', 5009.99)).toBe(refused);
+    expect(first.take('', 5010)).toBe(refused);
   });
 
   it('holds after a machine has been up for years', () => {
@@ -119,7 +125,7 @@ describe('the state of a limiter', () => {
       const at = 5000 + idle;
       const most = Math.min(perCycle, 60);
       expect(new Set(take(it, at, most))).toEqual(new Set([0]));
-      if (most === perCycle) expect(it.take(at)).toBe(refused);
+      if (most === perCycle) expect(it.take('', at)).toBe(refused);
     }
   });
 
@@ -128,7 +134,7 @@ describe('the state of a limiter', () => {
     let now = 5000;
     for (let cycle = 0; cycle < 5000; cycle++) {
       // 2^31 permissions are passed after 2147 cycles, 2^32 after 4295.
-      expect(it.take(now)).toBe(0);
+      expect(it.take('', now)).toBe(0);
       now += 10;
     }
   });

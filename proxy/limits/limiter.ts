@@ -10,6 +10,8 @@
 // itself comes round after 2^32 idle cycles (49 days of 1 ms): within about one cycle of that moment a permission may
 // be refused that is free, which heals by itself.
 
+import { type Counters, type Meter, type Quota, refused } from './meter.ts';
+
 export const limiterSlots = 4;
 /** Place of words 2 and 3. */
 const wordsAt = 2;
@@ -22,17 +24,14 @@ export interface LimiterPolicy {
   readonly perCycle: number;
 }
 
-/** What take() returns instead of a wait. */
-export const refused = -1;
-
 const low30 = 2 ** 30;
 /** Cycles by which another thread's clock reading may be ahead of ours. Words further apart are old, not ahead. */
 const maxLead = 1024;
 
 /** The arithmetic of one policy. The two words that count permissions may stand anywhere in shared memory. */
-export class Permissions {
+export class Permissions implements Meter {
   /** Cycles without a request after which nothing is left of the ones before. */
-  readonly cycles: number;
+  private readonly cycles: number;
   private readonly period: number;
   private readonly perCycle: number;
   /** Permissions of the current and the coming cycles that may be given away at once. */
@@ -51,7 +50,15 @@ export class Permissions {
     this.createdAt = createdAt;
   }
 
-  /** Milliseconds to wait for the permission that was taken, 0 = none, or `refused`. */
+  /** With cycles that count from the first time that any thread has used `state`. */
+  static since(policy: LimiterPolicy, state: Int32Array, now: number): Permissions {
+    return new Permissions(policy, creationTime(state, Math.floor(now)));
+  }
+
+  get holdMs(): number {
+    return this.period * (this.cycles + 1);
+  }
+
   take(state: Int32Array, at: number, now: number): number {
     const { perCycle } = this;
     const cycle = this.cycleAt(state, at, now);
@@ -67,14 +74,19 @@ export class Permissions {
     }
   }
 
-  /** Milliseconds until take() would not refuse. */
   retryAfter(state: Int32Array, at: number, now: number): number {
     const cycle = this.cycleAt(state, at, now);
     const over = this.reserved(Atomics.load(state, at), Atomics.load(state, at + 1), cycle) - this.most;
     return over < 0 ? 0 : this.untilCycle(cycle + Math.floor(over / this.perCycle) + 1, now);
   }
 
-  /** As if nobody had ever asked, whatever the words say. */
+  quota(state: Int32Array, at: number, now: number): Quota {
+    const cycle = this.cycleAt(state, at, now);
+    const taken = this.reserved(Atomics.load(state, at), Atomics.load(state, at + 1), cycle);
+    const resetMs = this.untilCycle(cycle + Math.max(1, Math.floor(taken / this.perCycle)), now);
+    return { remaining: Math.max(0, this.perCycle - taken), resetMs };
+  }
+
   reset(state: Int32Array, at: number, now: number): void {
     const cycle = this.ownCycle(now);
     Atomics.store(state, at + 1, cycle | 0);
@@ -105,21 +117,25 @@ export class Permissions {
 }
 
 /** One limiter for all requests. */
-export class Limiter {
+export class Limiter implements Counters {
+  private readonly meter: Meter;
   private readonly state: Int32Array;
-  private readonly permissions: Permissions;
 
-  constructor(policy: LimiterPolicy, state: Int32Array, now: number) {
+  constructor(meter: Meter, state: Int32Array) {
+    this.meter = meter;
     this.state = state;
-    this.permissions = new Permissions(policy, creationTime(state, Math.floor(now)));
   }
 
-  take(now: number): number {
-    return this.permissions.take(this.state, wordsAt, now);
+  take(_client: string, now: number): number {
+    return this.meter.take(this.state, wordsAt, now);
   }
 
   retryAfter(now: number): number {
-    return this.permissions.retryAfter(this.state, wordsAt, now);
+    return this.meter.retryAfter(this.state, wordsAt, now);
+  }
+
+  quota(now: number): Quota {
+    return this.meter.quota(this.state, wordsAt, now);
   }
 }
 

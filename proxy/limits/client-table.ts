@@ -1,15 +1,14 @@
-// A limiter for each client, in a table that all data threads and all filters share: 16 MB at most, whoever comes. A client is
-// known by a digest that begins with a secret of the process, so nobody can choose a name that falls together with another's.
+// Two words of state for each client of a limit, in a table that all data threads and limits share: 16 MB at most. A client is
+// identified by a digest that includes a secret of the process, so nobody can choose a name that collides with another.
 //
-//   secret (4 words), unused (12)  |  sets of 8 places: (client, next permission, its cycle, free from) × 8
+//   secret (4 words), unused (12)  |  sets of 8 places: (client, two words of state, free from) × 8
 //
-// An entry of `urls` has a part of the sets, so a crowd at one filter leaves room for the others. A place is free again when
-// its client has been away so long that all permissions are back; to lose it then changes nothing. Clients that find no
-// place share one limiter.
+// Each limit uses a part of the sets, so a crowd at one leaves room for the others. A place is only reused when its state
+// is as good as new. Clients that find no place share one state.
 
 import { randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
-import { Permissions, type LimiterPolicy } from './limiter.ts';
+import type { Meter } from './meter.ts';
 
 const sets = 2 ** 17;
 const places = 8;
@@ -29,54 +28,56 @@ const changing = -2;
 const patience = 1000;
 /** Milliseconds in which a time is counted: 2^31 of them are six years. */
 const unit = 100;
+const maxHoldMs = 2 ** 30 * unit;
 /** So much longer a place is kept from others than its client needs it, who may be about to use it. */
 const margin = 1000 / unit;
 
-export class ClientLimiters {
+export interface ClientMemory {
+  readonly table: Int32Array;
+  /** The state of all clients that find no place. */
+  readonly crowd: Int32Array;
+  readonly onCrowd: () => void;
+}
+
+/** Where the words of a client are. */
+export interface Place {
+  readonly state: Int32Array;
+  readonly at: number;
+}
+
+type Lifetime = Pick<Meter, 'holdMs' | 'reset'>;
+
+export class ClientTable implements Place {
+  /** The result of find(). */
+  state: Int32Array;
+  at = 0;
   private readonly table: Int32Array;
-  private readonly permissions: Permissions;
+  private readonly lifetime: Lifetime;
   private readonly prefix: string;
   private readonly firstSet: number;
-  private readonly holdMs: number;
-  /** Four words, as a limiter has them. */
   private readonly crowd: Int32Array;
   private readonly onCrowd: () => void;
-  private state: Int32Array;
-  private at = 0;
   /** What look() has found. */
   private free = -1;
   private count = 0;
 
-  /** `owner` names the entry and its policy. */
-  constructor(
-    policy: LimiterPolicy,
-    owner: string,
-    memory: { readonly table: Int32Array; readonly crowd: Int32Array; readonly onCrowd: () => void },
-  ) {
+  /** `owner` names the limit. */
+  constructor(lifetime: Lifetime, owner: string, memory: ClientMemory) {
     this.table = memory.table;
     this.crowd = memory.crowd;
     this.onCrowd = memory.onCrowd;
     this.state = memory.crowd;
-    // All threads have one clock, so cycles may be counted from its start.
-    this.permissions = new Permissions(policy, 0);
-    this.holdMs = policy.period * (this.permissions.cycles + 1);
+    this.lifetime = lifetime;
     this.prefix = `${secretOf(this.table)} ${owner} `;
     this.firstSet = sha256(this.prefix).readUInt32LE(0) % sets;
   }
 
-  take(client: string, now: number): number {
-    this.find(client, now);
-    const wait = this.permissions.take(this.state, this.at, now);
-    if (wait >= 0 && this.state === this.table) Atomics.store(this.table, this.at + 2, this.freeFrom(now));
-    return wait;
+  /** Keeps the place for another `holdMs`. */
+  hold({ state, at }: Place, now: number): void {
+    if (state === this.table) Atomics.store(state, at + 2, this.freeFrom(now));
   }
 
-  /** Of the client that take() was asked for last. */
-  retryAfter(now: number): number {
-    return this.permissions.retryAfter(this.state, this.at, now);
-  }
-
-  private find(client: string, now: number): void {
+  find(client: string, now: number): void {
     const digest = sha256(this.prefix + client);
     const place = this.placeOf(digest.readInt32LE(0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
     if (place === -1) {
@@ -143,7 +144,7 @@ export class ClientLimiters {
     if (former === locked || Atomics.compareExchange(table, at, former, locked) !== former) return false;
     const isFree = former === 0 || ((Math.floor(now / unit) - Atomics.load(table, at + 3)) | 0) >= 0;
     if (isFree) {
-      this.permissions.reset(table, at + 1, now);
+      this.lifetime.reset(table, at + 1, now);
       Atomics.store(table, at + 3, this.freeFrom(now));
     }
     Atomics.store(table, at, isFree ? tag : former);
@@ -151,7 +152,7 @@ export class ClientLimiters {
   }
 
   private freeFrom(now: number): number {
-    return Math.ceil((now + this.holdMs) / unit) | 0;
+    return Math.ceil((now + Math.min(this.lifetime.holdMs, maxHoldMs)) / unit) | 0;
   }
 }
 

@@ -1,0 +1,64 @@
+// Fields of a request rate, for the policies of the RateLimiter filter and for the resilience policy of the same name.
+
+import { z } from 'zod';
+import type { UpstreamRate } from '#proxy/contract/upstream-rate.ts';
+import { durationField, durationMs, parseDuration } from '#proxy/primitives/duration.ts';
+import { integer } from '#proxy/primitives/fields.ts';
+
+const defaultTimeout = '100ms';
+
+export const rateFields = {
+  timeoutDuration: durationField('How long a request may wait for a later period before it is rejected.').default(
+    defaultTimeout,
+  ),
+  limitRefreshPeriod: durationField('Length of a period.')
+    .refine((period) => parseDuration(period) !== 0, { error: 'a duration above zero, such as `10ms`' })
+    .default('10ms'),
+  limitForPeriod: integer('Number of requests allowed per period.', 1, 1_000_000_000).default(50),
+  burst: integer(
+    'Makes the limit a leaky bucket: requests are allowed at an even pace, and this many may come early.',
+    0,
+    100_000_000,
+  ).optional(),
+  scope: z
+    .enum(['proxy', 'fleet'])
+    .meta({
+      description:
+        '`fleet` applies the rate to all proxies together; requests never wait then. Default: `proxy`, each proxy allows the full rate.',
+    })
+    .optional(),
+};
+
+type Rate = z.infer<z.ZodObject<typeof rateFields>> & { readonly name: string };
+
+/** Reports fields that contradict each other. */
+export function checkRate({ scope, burst, timeoutDuration }: Rate, context: z.RefinementCtx): void {
+  if (scope !== 'fleet') return;
+  if (burst !== undefined) {
+    const message =
+      'no `burst` with `scope: fleet`, which counts by periods; allow bursts with a longer `limitRefreshPeriod`';
+    context.addIssue({ code: 'custom', path: ['burst'], input: burst, message });
+  }
+  if (timeoutDuration !== defaultTimeout && parseDuration(timeoutDuration) !== 0) {
+    const message = '`0s`, because requests never wait for a limit with `scope: fleet`';
+    context.addIssue({ code: 'custom', path: ['timeoutDuration'], input: timeoutDuration, message });
+  }
+}
+
+export function rateOf({
+  name,
+  scope,
+  burst,
+  timeoutDuration,
+  limitRefreshPeriod,
+  limitForPeriod,
+}: Rate): UpstreamRate {
+  return {
+    name,
+    timeout: scope === 'fleet' ? 0 : durationMs(timeoutDuration),
+    period: Math.max(1, durationMs(limitRefreshPeriod)),
+    perCycle: limitForPeriod,
+    ...(burst === undefined ? {} : { burst }),
+    ...(scope === 'fleet' ? { fleet: true } : {}),
+  };
+}

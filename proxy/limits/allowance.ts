@@ -1,0 +1,83 @@
+// How much of a fleet-wide limit one proxy may use in the current period. All proxies apply this rule to the same figures, so
+// their allowances add up to the limit.
+
+/** What a proxy knows about one route or client of a limit. */
+export interface Budget {
+  /** Requests per period in the whole fleet; 0 if only other proxies have seen the client. */
+  limit: number;
+  period: number;
+  /** End of the current period, in milliseconds since 1970. */
+  end: number;
+  /** Requests admitted in this period, here and elsewhere. */
+  used: number;
+  usedElsewhere: number;
+  /** Requests since the last report, refused ones included. */
+  asked: number;
+  /** Requests per second according to the last result, refused ones included. */
+  demand: number;
+  demandElsewhere: number;
+  /** What was used or about to be used according to the last result. */
+  claimed: number;
+  claimedElsewhere: number;
+}
+
+export interface Situation {
+  /** Milliseconds since 1970. */
+  readonly time: number;
+  readonly proxies: number;
+  /** No result has arrived for a while. */
+  readonly stale: boolean;
+  /** Take all that nobody else asks for, because most clients talk to one proxy. Otherwise it is divided equally. */
+  readonly optimistic: boolean;
+  /** In [0, 1), constant during a period. */
+  readonly dither: number;
+}
+
+/** A report has reached all other proxies within this time. */
+export const settleMs = 1000;
+/** A single request shows as a demand of up to this many per second. */
+export const singleRequest = 4;
+/** Part of an equal share that every proxy has without the operator, in case the load moves to it. */
+const staleMinimum = 0.1;
+
+export function allowanceOf(budget: Readonly<Budget>, situation: Situation): number {
+  const { limit, period, end, claimed } = budget;
+  const most = limit - budget.usedElsewhere;
+  if (situation.proxies <= 1) return most;
+  const rest = Math.max(0, limit - claimed - budget.claimedElsewhere);
+  const byClaims = claimed + wholeShareOf(rest, budget, situation);
+  if (situation.time - (end - period) >= settleMs) return Math.min(most, byClaims);
+  // Early in a period some claims are still missing, so they only keep a growing share out of what others have taken.
+  return Math.min(most, wholeShareOf(limit, budget, situation), claimed > 0 ? byClaims : rest);
+}
+
+/** Rounding up spares clients within their limit, but under overload it would add a request per proxy to each period. */
+function wholeShareOf(rest: number, budget: Readonly<Budget>, situation: Situation): number {
+  const { limit, period, demand, demandElsewhere } = budget;
+  const share = shareOf(rest, budget, situation);
+  const overloaded = period <= settleMs && demand + demandElsewhere > (limit * 1000) / period + singleRequest;
+  return overloaded ? Math.floor(share + situation.dither) : Math.max(Math.ceil(share), Math.min(1, rest));
+}
+
+function shareOf(rest: number, budget: Readonly<Budget>, { proxies, stale, optimistic }: Situation): number {
+  // The share has to last until the next result, or else for the whole period.
+  const seconds = (stale ? budget.period : Math.min(budget.period, settleMs)) / 1000;
+  const own = budget.demand * seconds;
+  const total = own + budget.demandElsewhere * seconds;
+  const share = total > rest ? (rest * own) / total : own + (rest - total) / (optimistic ? 1 : proxies);
+  return stale ? Math.max(share, (staleMinimum * rest) / proxies) : share;
+}
+
+/** Moves on to the period that contains `time`. Periods count from 1970, so they start together on all proxies. */
+export function advance(budget: Budget, time: number): void {
+  if (time >= budget.end && budget.period > 0)
+    startPeriod(budget, (Math.floor(time / budget.period) + 1) * budget.period);
+}
+
+export function startPeriod(budget: Budget, end: number): void {
+  budget.end = end;
+  budget.used = 0;
+  budget.usedElsewhere = 0;
+  budget.claimed = 0;
+  budget.claimedElsewhere = 0;
+}

@@ -1,0 +1,213 @@
+// The budgets of fleet-wide limits in one proxy, in memory that all its threads share: 5.6 MB at most. Data threads count
+// requests in it, and the main thread exchanges the figures with the fleet.
+//
+//   header  |  a lock and a mark for each set  |  sets of 16 budgets
+//
+// A budget has the same ID on all proxies. IDs of whole routes are even and have their own sets, so clients cannot crowd
+// them out. A place is only reused after its period has ended, so nobody gets a second allowance.
+
+import { advance, allowanceOf, type Budget } from './allowance.ts';
+
+const sets = 6144;
+const routeSets = 512;
+const places = 16;
+const placeWords = 14;
+const header = { epoch: 0, heardAt: 1 } as const;
+const word = { limits: 4, proxies: 5, truncated: 6, seed: 7, locks: 8, marks: 8 + sets, places: 8 + 2 * sets } as const;
+
+export const maxBudgets = sets * places;
+export const budgetTableKey = 'fleet budgets';
+/** One more word, to align the table at eight bytes. */
+export const budgetTableWords = word.places + sets * places * placeWords + 1;
+
+/** Without a result for so long, a proxy considers itself cut off. */
+const staleMs = 3000;
+/** Keeps the demand of a client known between short periods. */
+const keepMs = 2000;
+const spins = 200;
+/** A thread that was terminated while it held a lock blocks the others no longer than this. */
+const lockTimeoutMs = 1000;
+
+export function isRoute(id: number): boolean {
+  return id % 2 === 0;
+}
+
+export class BudgetTable {
+  private readonly words: Int32Array;
+  private readonly floats: Float32Array;
+  private readonly doubles: Float64Array;
+  /** A copy of the budget between open() and close(). */
+  private readonly budget: Budget = {
+    limit: 0,
+    period: 0,
+    end: 0,
+    used: 0,
+    usedElsewhere: 0,
+    asked: 0,
+    demand: 0,
+    demandElsewhere: 0,
+    claimed: 0,
+    claimedElsewhere: 0,
+  };
+  private id = 0;
+  private at = 0;
+
+  constructor({ buffer, byteOffset }: Int32Array) {
+    const start = byteOffset + (byteOffset % 8);
+    this.words = new Int32Array(buffer, start, budgetTableWords - 1);
+    this.floats = new Float32Array(buffer, start, this.words.length);
+    this.doubles = new Float64Array(buffer, start, this.words.length / 2);
+  }
+
+  /** `epoch` is the wall clock minus the monotonic one. It is taken once, so that setting the clock changes no limit. */
+  initialize(epoch: number, seed: number): void {
+    this.doubles[header.epoch] = epoch;
+    this.words[word.seed] = seed;
+  }
+
+  /** Converts monotonic milliseconds to milliseconds since 1970. */
+  timeAt(now: number): number {
+    return now + (this.doubles[header.epoch] ?? 0);
+  }
+
+  countLimit(change: 1 | -1): void {
+    Atomics.add(this.words, word.limits, change);
+  }
+
+  get hasLimits(): boolean {
+    return Atomics.load(this.words, word.limits) > 0;
+  }
+
+  /** Size of the fleet as last heard. */
+  get proxies(): number {
+    return Math.max(1, Atomics.load(this.words, word.proxies));
+  }
+
+  set proxies(count: number) {
+    Atomics.store(this.words, word.proxies, count);
+  }
+
+  /** `truncated`: the result had no room for all busy clients. */
+  heard(now: number, truncated: boolean): void {
+    this.doubles[header.heardAt] = now;
+    Atomics.store(this.words, word.truncated, Number(truncated));
+  }
+
+  get truncated(): boolean {
+    return Atomics.load(this.words, word.truncated) === 1;
+  }
+
+  isStale(now: number): boolean {
+    return this.proxies > 1 && now - (this.doubles[header.heardAt] ?? 0) > staleMs;
+  }
+
+  /** Locks the budget until close(), and creates it if necessary. Null if there is no room; nothing is locked then. */
+  open(id: number, now: number): Budget | null {
+    const set = setOf(id);
+    const time = this.timeAt(now);
+    this.lock(set);
+    this.id = id;
+    this.at = this.placeOf(id, set, time);
+    if (this.at === -1) {
+      Atomics.store(this.words, word.locks + set, 0);
+      return null;
+    }
+    this.load();
+    advance(this.budget, time);
+    return this.budget;
+  }
+
+  /** Of the open budget: how many requests this proxy may admit in the period. */
+  allowance(now: number): number {
+    const { budget, id, words } = this;
+    const stale = this.isStale(now);
+    const unshared = this.truncated && budget.demand === 0;
+    // Multiples of the golden ratio are spread evenly over any run of periods.
+    const dither = ((Math.imul(budget.end / budget.period, 0x9e3779b9) + (words[word.seed] ?? 0)) >>> 0) / 2 ** 32;
+    const optimistic = !isRoute(id) && !stale && !unshared;
+    return allowanceOf(budget, { time: this.timeAt(now), proxies: this.proxies, stale, optimistic, dither });
+  }
+
+  close(): void {
+    const { budget, at, words, floats, doubles } = this;
+    const set = setOf(this.id);
+    doubles[at / 2 + 1] = budget.end;
+    doubles[at / 2 + 2] = budget.period;
+    words[at + 6] = budget.asked;
+    words[at + 7] = budget.limit;
+    words[at + 8] = budget.used;
+    words[at + 9] = budget.usedElsewhere;
+    words[at + 10] = budget.claimed;
+    words[at + 11] = budget.claimedElsewhere;
+    floats[at + 12] = budget.demand;
+    floats[at + 13] = budget.demandElsewhere;
+    if (budget.asked > 0) words[word.marks + set] = 1;
+    Atomics.store(words, word.locks + set, 0);
+  }
+
+  /** IDs of the budgets that have had requests since `asked` was reset. */
+  takeAsked(): number[] {
+    const { words, doubles } = this;
+    const ids: number[] = [];
+    for (let set = 0; set < sets; set++) {
+      if (words[word.marks + set] === 0) continue;
+      this.lock(set);
+      words[word.marks + set] = 0;
+      for (let at = firstOf(set); at < firstOf(set + 1); at += placeWords) {
+        if (words[at + 6] !== 0) ids.push(doubles[at / 2] ?? 0);
+      }
+      Atomics.store(words, word.locks + set, 0);
+    }
+    return ids;
+  }
+
+  private load(): void {
+    const { budget, at, words, floats, doubles } = this;
+    budget.end = doubles[at / 2 + 1] ?? 0;
+    budget.period = doubles[at / 2 + 2] ?? 0;
+    budget.asked = words[at + 6] ?? 0;
+    budget.limit = words[at + 7] ?? 0;
+    budget.used = words[at + 8] ?? 0;
+    budget.usedElsewhere = words[at + 9] ?? 0;
+    budget.claimed = words[at + 10] ?? 0;
+    budget.claimedElsewhere = words[at + 11] ?? 0;
+    budget.demand = floats[at + 12] ?? 0;
+    budget.demandElsewhere = floats[at + 13] ?? 0;
+  }
+
+  /** A new budget takes the place that has been unused for longest, so that shares outlast a pause in traffic. */
+  private placeOf(id: number, set: number, time: number): number {
+    const { doubles } = this;
+    let free = -1;
+    let oldest = Math.max(1, time - keepMs);
+    for (let at = firstOf(set); at < firstOf(set + 1); at += placeWords) {
+      if (doubles[at / 2] === id) return at;
+      const end = doubles[at / 2 + 1] ?? 0;
+      if (end >= oldest) continue;
+      oldest = end;
+      free = at;
+    }
+    if (free === -1) return -1;
+    this.words.fill(0, free, free + placeWords);
+    doubles[free / 2] = id;
+    return free;
+  }
+
+  private lock(set: number): void {
+    const at = word.locks + set;
+    const pauseMs = 0.1;
+    for (let tries = 0; tries < spins + lockTimeoutMs / pauseMs; tries++) {
+      if (Atomics.compareExchange(this.words, at, 0, 1) === 0) return;
+      if (tries >= spins) Atomics.wait(this.words, at, 1, pauseMs);
+    }
+  }
+}
+
+function setOf(id: number): number {
+  const bits = id >>> 1;
+  return (id & 1) === 0 ? bits % routeSets : routeSets + (bits % (sets - routeSets));
+}
+
+function firstOf(set: number): number {
+  return word.places + set * places * placeWords;
+}

@@ -1,0 +1,67 @@
+// A leaky bucket, as in nginx's `limit_req` with `nodelay`: one request and `burst` more pass at once, and room for another
+// one returns at the steady rate. Time is counted in ticks, a fraction of the interval between two requests.
+//
+//   word 0   the tick at which the bucket is empty, modulo 2^32
+//   word 1   a time after that in tenths of a second, from which on word 0 is out of date; 0 = never used
+
+import type { LimiterPolicy } from './limiter.ts';
+import { type Meter, type Quota, refused } from './meter.ts';
+
+const coarseMs = 100;
+/** Keeps distances comparable modulo 2^32. */
+const maxTicks = 2 ** 29;
+/** Ten million requests a second, more than a proxy can serve. */
+const minTickMs = 1e-4;
+
+export class LeakyBucket implements Meter {
+  readonly holdMs: number;
+  private readonly tickMs: number;
+  /** Ticks per request. */
+  private readonly cost: number;
+  /** Highest level at which a request passes at once. */
+  private readonly passLevel: number;
+  /** Highest level at which a request may wait. */
+  private readonly waitLevel: number;
+
+  constructor({ period, perCycle, timeout }: LimiterPolicy, burst: number) {
+    const interval = Math.max(minTickMs, period / perCycle);
+    this.cost = Math.max(1, Math.floor(Math.min(interval / minTickMs, maxTicks / (burst + 1 + timeout / interval))));
+    this.tickMs = interval / this.cost;
+    this.passLevel = burst * this.cost;
+    this.waitLevel = this.passLevel + Math.min(maxTicks, Math.floor(timeout / this.tickMs));
+    this.holdMs = (this.waitLevel + this.cost) * this.tickMs;
+  }
+
+  take(state: Int32Array, at: number, now: number): number {
+    const tick = Math.floor(now / this.tickMs);
+    for (;;) {
+      const emptyAt = Atomics.load(state, at);
+      const level = this.level(state, at, now);
+      if (level > this.waitLevel) return refused;
+      if (Atomics.compareExchange(state, at, emptyAt, (tick + level + this.cost) | 0) !== emptyAt) continue;
+      Atomics.store(state, at + 1, Math.ceil((now + (level + this.cost) * this.tickMs) / coarseMs) | 1);
+      return Math.max(0, level - this.passLevel) * this.tickMs;
+    }
+  }
+
+  retryAfter(state: Int32Array, at: number, now: number): number {
+    return Math.max(0, this.level(state, at, now) - this.waitLevel) * this.tickMs;
+  }
+
+  quota(state: Int32Array, at: number, now: number): Quota {
+    const room = this.passLevel + this.cost - this.level(state, at, now);
+    const remaining = Math.max(0, Math.floor(room / this.cost));
+    return { remaining, resetMs: ((remaining + 1) * this.cost - room) * this.tickMs };
+  }
+
+  reset(state: Int32Array, at: number): void {
+    Atomics.store(state, at + 1, 0);
+  }
+
+  /** Ticks until the bucket is empty. */
+  private level(state: Int32Array, at: number, now: number): number {
+    const outdatedFrom = Atomics.load(state, at + 1);
+    if (outdatedFrom === 0 || ((Math.floor(now / coarseMs) - outdatedFrom) | 0) >= 0) return 0;
+    return Math.max(0, (Atomics.load(state, at) - Math.floor(now / this.tickMs)) | 0);
+  }
+}

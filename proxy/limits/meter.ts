@@ -1,0 +1,30 @@
+// What the ways of counting requests have in common.
+
+/** Returned by take() instead of a wait. */
+export const refused = -1;
+
+/** What a client may still send, for the `RateLimit` header. */
+export interface Quota {
+  readonly remaining: number;
+  /** Milliseconds until there is more. */
+  readonly resetMs: number;
+}
+
+/** The arithmetic of a rate. Its state is two words at `at` in shared memory, which it changes without a lock. */
+export interface Meter {
+  /** After so many milliseconds without a request, the words are as good as new. */
+  readonly holdMs: number;
+  /** Milliseconds to wait for the permission that was taken, or `refused`. */
+  take(state: Int32Array, at: number, now: number): number;
+  /** Milliseconds until take() would not refuse. */
+  retryAfter(state: Int32Array, at: number, now: number): number;
+  quota(state: Int32Array, at: number, now: number): Quota;
+  reset(state: Int32Array, at: number, now: number): void;
+}
+
+/** A rate with its state. The last two methods refer to the client of the previous take(). */
+export interface Counters {
+  take(client: string, now: number): number;
+  retryAfter(now: number): number;
+  quota(now: number): Quota;
+}

@@ -1,0 +1,45 @@
+// Connects the budgets of fleet-wide rate limits to the fleet topic `limits`. A proxy without such limits reports nothing.
+
+import { BudgetExchange, type BudgetUses } from '#proxy/limits/budget-exchange.ts';
+import type { BudgetTable } from '#proxy/limits/budget-table.ts';
+import { processNow } from '#proxy/pipeline/clock.ts';
+import type { Metrics } from '#proxy/process/metrics.ts';
+import type { Fleet } from './fleet.ts';
+
+export interface SharingKit {
+  /** The monotonic clock of the data threads. */
+  readonly now: () => number;
+  /** Unique in the fleet. */
+  readonly name: string;
+}
+
+export function shareLimits(fleet: Fleet, table: BudgetTable, { now, name }: SharingKit): void {
+  const exchange = new BudgetExchange(table, name);
+  fleet.reports('limits', () => (table.hasLimits ? exchange.report(now()) : null));
+  // Fleet has checked the values against the schema of the topic.
+  fleet.listens('limits', ({ values }) => exchange.hear(values as BudgetUses, now()));
+  // Until the first result, a new limit is divided equally.
+  fleet.listens('requests', ({ proxies }) => {
+    if (fleet.state('limits') === null) table.proxies = proxies;
+  });
+}
+
+export function registerLimitMetrics(metrics: Metrics, table: BudgetTable): void {
+  const gauge = (name: string, help: string, read: () => number | boolean): void =>
+    metrics.gauge({ name, help }, () => (table.hasLimits ? [[{}, Number(read())]] : []));
+  gauge(
+    'easegress_proxy_limit_shares',
+    'Proxies among which fleet-wide rate limits are divided, this one included.',
+    () => table.proxies,
+  );
+  gauge(
+    'easegress_proxy_limit_shares_stale',
+    '1 while fleet-wide rate limits keep their last share because no operator reports.',
+    () => table.isStale(processNow()),
+  );
+  gauge(
+    'easegress_proxy_limit_shares_truncated',
+    '1 while fleet-wide rate limits have more active clients than one round can share.',
+    () => table.truncated,
+  );
+}

@@ -1,0 +1,69 @@
+// The RateLimiter policy of a pool. It comes before the other policies: a request counts once however often it is retried, and
+// neither its wait nor its refusal counts for the time limit or the circuit breaker.
+
+import type { LiveState } from '#proxy/contract/live-state.ts';
+import type { UpstreamRate } from '#proxy/contract/upstream-rate.ts';
+import { RateLimitError } from '#proxy/limits/limit-headers.ts';
+import { refused } from '#proxy/limits/meter.ts';
+import { type LimitKit, RateLimit } from '#proxy/limits/rate-limit.ts';
+import { canonicalJson } from '#proxy/primitives/canonical.ts';
+import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
+
+export interface PoolRateKit extends LimitKit {
+  count(event: 'refused' | 'delayed' | 'crowded'): void;
+}
+
+/** What is behind the limit. */
+export interface Forwarding {
+  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall;
+}
+
+export class PoolRate {
+  private readonly limit: RateLimit;
+  private readonly kit: PoolRateKit;
+  /** Reused, because a stack trace for each refusal would be expensive under overload. */
+  private error: RateLimitError | null = null;
+
+  constructor(unit: string, rate: UpstreamRate, kit: PoolRateKit) {
+    this.kit = kit;
+    this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, kit);
+  }
+
+  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding): UpstreamCall {
+    const now = this.kit.now();
+    const wait = this.limit.take('', now);
+    if (wait === 0) return next.forward(request, callbacks);
+    if (wait !== refused) return this.delay(wait, () => next.forward(request, callbacks));
+    this.kit.count('refused');
+    this.error ??= new RateLimitError(this.limit.settings);
+    this.error.retryAfterMs = this.limit.retryAfter(now);
+    callbacks.error(this.error);
+    return noCall;
+  }
+
+  states(): Iterable<LiveState> {
+    return this.limit.states(`rate limit ${this.limit.settings.name}`, this.kit.now());
+  }
+
+  dispose(): void {
+    this.limit.dispose();
+  }
+
+  private delay(ms: number, send: () => UpstreamCall): UpstreamCall {
+    this.kit.count('delayed');
+    let call = noCall;
+    const cancelTimer = this.kit.timer(Math.min(Math.ceil(ms), longestTimer), () => (call = send()));
+    return {
+      get endpoint() {
+        return call.endpoint;
+      },
+      cancel(cause) {
+        cancelTimer();
+        call.cancel(cause);
+      },
+    };
+  }
+}
+
+const longestTimer = 2 ** 31 - 1;
+const noCall: UpstreamCall = { endpoint: '', cancel() {} };

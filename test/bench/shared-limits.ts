@@ -1,0 +1,135 @@
+// Rate limits over three proxy processes: how exactly 1,000 a second are kept, and the memory of 10,000 clients.
+//
+//   node test/bench/shared-limits.ts [--check] [--write]
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { Agent, get } from 'node:http';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { debugPage, Fleet, type Member } from '#test/support/fleet.ts';
+import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { portStep, reservePort } from '#test/support/ports.ts';
+
+type Row = readonly [what: string, figure: string, met: boolean];
+
+const { values: flags } = parseArgs({ options: { check: { type: 'boolean' }, write: { type: 'boolean' } } });
+const port = await reservePort(3);
+const agent = new Agent({ keepAlive: true, maxSockets: 32 });
+const windowMs = 10_000;
+const even = [600, 600, 600];
+
+function objects(): string {
+  const perClient = { limitBy: { header: 'X-Key' }, limitForPeriod: 10, limitRefreshPeriod: '1h' };
+  const policies = [
+    { name: 'route', scope: 'fleet', limitForPeriod: 1000, limitRefreshPeriod: '1s' },
+    ...['proxy', 'fleet'].map((scope) => ({ name: scope, scope, ...perClient })),
+  ];
+  const urls = policies.map(({ name }) => ({ url: { exact: `/${name}` }, policyRef: name }));
+  const filters = [
+    { name: 'limit', kind: 'RateLimiter', policies, urls },
+    { name: 'mock', kind: 'Mock', rules: [{ match: {}, code: 200 }] },
+  ];
+  return manifest(server('web', port, [route('/', 'limited')]), pipeline('limited', filters));
+}
+
+/** The status, or 0 if the proxy is gone. */
+function ask(proxy: number, target: string, key = ''): Promise<number> {
+  const options = { host: '127.0.0.1', port: port + proxy * portStep, path: target, agent, headers: { 'X-Key': key } };
+  return new Promise((resolve) => {
+    get(options, (response) => resolve(response.resume().statusCode ?? 0)).on('error', () => resolve(0));
+  });
+}
+
+/** Sends at fixed rates, whatever the responses are. */
+class Load implements Disposable {
+  /** Requests per second to each proxy. */
+  rates = even;
+  private readonly admitted: number[] = [];
+  private readonly timer = setInterval(() => this.tick(), 5);
+  private last = performance.now();
+
+  /** Judges every 10 s that overlap with `act` or the 10 s after it. */
+  async measure(what: string, act: () => unknown): Promise<Row> {
+    const from = performance.now() - windowMs;
+    await act();
+    const to = performance.now();
+    await sleep(windowMs);
+    const rates: number[] = [];
+    for (let start = from; start <= to; start += 100) {
+      rates.push(this.admitted.reduce((sum, at) => sum + Number(at >= start && at < start + windowMs), 0) / 10);
+    }
+    const [least, most] = [Math.min(...rates), Math.max(...rates)];
+    return [what, `${least.toFixed(0)} to ${most.toFixed(0)} a second`, least >= 950 && most <= 1050];
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.timer);
+  }
+
+  private tick(): void {
+    const now = performance.now();
+    for (const [proxy, rate] of this.rates.entries()) {
+      for (let due = Math.floor((now * rate) / 1000) - Math.floor((this.last * rate) / 1000); due > 0; due--) {
+        void ask(proxy, '/route').then((status) => status === 200 && this.admitted.push(performance.now()));
+      }
+    }
+    this.last = now;
+  }
+}
+
+async function accuracy(fleet: Fleet, operator: Member, third: Member): Promise<Row[]> {
+  using load = new Load();
+  await sleep(windowMs + 2000);
+  return [
+    await load.measure('600 a second to each proxy', () => {}),
+    await load.measure('one proxy is killed and starts again', async () => {
+      load.rates = [900, 900, 0];
+      await fleet.stop(third, 'SIGKILL');
+      await fleet.startProxy(3);
+      load.rates = even;
+    }),
+    await load.measure('the load shifts to 1,400, 300 and 100', () => (load.rates = [1400, 300, 100])),
+    await load.measure('the operator is killed', () => fleet.stop(operator, 'SIGKILL')),
+  ];
+}
+
+/** Growth of the resident memory, after the same number of requests from a single client. */
+async function memory(proxy: Member, scope: string): Promise<Row> {
+  const after = async (clients: number): Promise<number> => {
+    for (let first = 0; first < 10_000; first += 20) {
+      await Promise.all(Array.from({ length: 20 }, (_, n) => ask(0, `/${scope}`, `${(first + n) % clients}`)));
+    }
+    await sleep(3000);
+    await debugPage(proxy, 'memory');
+    await sleep(500);
+    return (await debugPage<{ rss: number }>(proxy, 'memory')).rss;
+  };
+  await after(1);
+  const before = await after(1);
+  const megabytes = ((await after(10_000)) - before) / 1e6;
+  return [`memory of 10,000 clients, \`scope: ${scope}\``, `${megabytes.toFixed(1)} MB`, megabytes <= 10];
+}
+
+const dir = mkdtempSync(path.join(tmpdir(), 'shared-limits-'));
+try {
+  await using fleet = new Fleet({ dir, threads: 1, core: null, nodeFlags: ['--expose-gc'] });
+  writeFileSync(path.join(fleet.manifests, 'web.yaml'), objects());
+  const operator = await fleet.startOperator();
+  const [first, , third] = await Promise.all([fleet.startProxy(1), fleet.startProxy(2), fleet.startProxy(3)]);
+  const rows = [
+    await memory(first, 'proxy'),
+    await memory(first, 'fleet'),
+    ...(await accuracy(fleet, operator, third)),
+  ];
+  const lines = rows.map(([what, figure, met]) => `| ${what} | ${figure} | ${met ? 'met' : 'missed'} |`);
+  const text = [`Measured on ${measuredOn()}.`, '', '| Case | Result | Target |', '|---|---|---|', ...lines].join('\n');
+  console.log(text);
+  if (flags.write === true) keepFigures('shared-limits', text);
+  if (flags.check === true && rows.some(([, , met]) => !met)) process.exitCode = 1;
+} finally {
+  agent.destroy();
+  rmSync(dir, { recursive: true, force: true });
+}
