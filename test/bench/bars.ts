@@ -42,6 +42,7 @@ const bars: readonly Bar[] = [
   { ...ours, row: 'base', what: `${request} / http-proxy`, peer: 'http-proxy', bar: 0.25 },
   { ...ours, row: 'hosts', what: `1,000 hosts: ${request} / nginx`, bar: 1.6 },
   { ...ours, row: 'tls', what: `TLS keep-alive: ${request} / nginx`, bar: 1.5 },
+  { ...ours, row: 'file', what: `file of 10 KB: ${request} / nginx`, bar: 1.5 },
   { ...ours, row: 'large', what: `64 KiB: ${request} / nginx`, bar: 1.1 },
   { ...ours, row: 'download', what: '10 MB: CPU per byte / nginx', bar: 1.2 },
   { ...ours, row: 'http2', what: `HTTP/2 over TLS: ${request} / nginx`, bar: 1.3 },
@@ -74,10 +75,12 @@ export interface Measured {
   readonly filters: readonly FilterFigures[];
   /** MB; null = not measured. */
   readonly filterMemory: number | null;
+  /** Messages per second, for each round. */
+  readonly kafka?: readonly number[];
 }
 
 export function judge(
-  { results, idle, rest, lookups, filters, filterMemory }: Measured,
+  { results, idle, rest, lookups, filters, kafka = [], filterMemory }: Measured,
   options: { loose: boolean },
 ): Verdict[] {
   const factor = options.loose ? looseFactor : 1;
@@ -102,6 +105,10 @@ export function judge(
     verdicts.push(verdict({ row: 'lookup', what: `us per look-up, ${what}` }, 2 * factor, [micros]));
   for (const { what, micros, bar } of filters)
     verdicts.push(verdict({ row: 'filters', what: `CPU us per request, ${what}` }, bar * factor, [micros]));
+  if (kafka.length > 0) {
+    const seconds = kafka.map((rate) => 10_000 / rate);
+    verdicts.push(verdict({ row: 'kafka', what: 'Kafka: seconds for 10,000 acknowledged messages' }, factor, seconds));
+  }
   if (filterMemory !== null) {
     const what = 'MB of 10,000 routes with ten filters each';
     verdicts.push(verdict({ row: 'filters', what }, filterMemoryBar, [filterMemory]));

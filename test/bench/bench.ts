@@ -14,6 +14,7 @@ import { runRow, type RowResult } from './contest.ts';
 import { measureFilterMemory } from './filter-memory.ts';
 import { measureFilters } from './filters.ts';
 import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
+import { measureKafka } from './kafka.ts';
 import { measureLookups } from './lookup.ts';
 import { measureMemory } from './memory.ts';
 import { startOrigin, type Origin } from './origin.ts';
@@ -39,7 +40,7 @@ const { values, positionals } = parseArgs({
 const { short } = values;
 const rounds = Number(values.rounds ?? (short ? 3 : 5));
 const seconds = Number(values.seconds ?? (short ? 1 : 3));
-const further = ['idle', 'rest', 'memory', 'lookup', 'filters'];
+const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters'];
 
 if (positionals[0] === 'propagation') {
   const { runPropagation } = await import('./propagation.ts');
@@ -68,6 +69,7 @@ async function main(): Promise<number> {
       rest: wanted('rest') ? await afterRest(dir, upstreamPort) : null,
       lookups: wanted('lookup') ? measureLookups() : [],
       filters: wanted('filters') ? await measureFilters() : [],
+      kafka: wanted('kafka') ? await measureKafka(dir, rounds) : [],
       filterMemory: wanted('filters') ? await measureFilterMemory() : null,
     };
     const [base] = rows;
@@ -146,6 +148,7 @@ function isRow(name: string): boolean {
 }
 
 function wanted(name: string): boolean {
+  if ((name === 'file' || name === 'kafka') && wanted('filters')) return true;
   return values.only === undefined || values.only.split(',').includes(name);
 }
 

@@ -1,11 +1,13 @@
 // Runs a row: all gateways are up at once and asked in turn, so that a noisy minute hits all of them. What must hold
 // for the row to count is in checks.ts.
 
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import type { BenchCertificates } from './certificates.ts';
 import { brokenPromises } from './checks.ts';
 import { startContestant, type Contestant } from './contestant.ts';
 import { load, type LoadResult } from './load.ts';
-import type { Origin } from './origin.ts';
+import { bodies, type Origin } from './origin.ts';
 import type { Peer, Task } from './peers/peer.ts';
 import { cpuMicros, memoryMb } from './processes.ts';
 import type { Row } from './rows.ts';
@@ -41,7 +43,7 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
   const { dir, origin } = options;
   const faults: string[] = [];
   const rounds = new Map<string, Round[]>(options.peers.map((peer) => [peer.name, []]));
-  const task = taskOf(row, options.certificates);
+  const task = { ...taskOf(row, options.certificates), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
   const start = { task, dir, cores: row.cores, upstreamPort: task.grpc ? origin.grpcPort : origin.port };
   const contestants: Contestant[] = [];
   for (const peer of options.peers) contestants.push(stack.use(await startContestant(peer, start)));
@@ -68,6 +70,12 @@ function taskOf(row: Row, certificates: BenchCertificates): Task {
     grpc: row.traffic === 'calls',
     large: row.path === '/10m',
   };
+}
+
+function siteFor(row: Row, dir: string): string {
+  const root = mkdtempSync(path.join(dir, 'site-'));
+  writeFileSync(path.join(root, row.path), bodies[row.path]);
+  return root;
 }
 
 async function ask(

@@ -38,6 +38,13 @@ const bundle = readFileSync(join(import.meta.dirname, '../../proxy/filters/opa-f
 /** Looks the user up in the data of the policy. */
 const policy = { kind: 'OPAFilter', includedHeaders: 'X-User', policy: { valueFrom: { file: 'bundle' } } };
 
+const ownModule = join(import.meta.dirname, '../../config/samples/filters/custom.ts');
+const own = { kind: 'Custom', module: 'own.ts', spec: { oldest: 3 } };
+const values = {
+  'File/bundle': bundle.toString('base64'),
+  'File/own.ts': readFileSync(ownModule, 'base64'),
+};
+
 /** Those of a usual route. */
 const light = [
   { kind: 'Validator', headers: { 'X-Tenant': { values: ['a', 'b'] } } },
@@ -71,6 +78,7 @@ export async function measureFilters(): Promise<FilterFigures[]> {
       micros: await measure([{ kind: rendering.schema.kind }], (i) => ['X-User', `user${i}`]),
     },
     { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
+    { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
   ];
 }
 
@@ -94,7 +102,6 @@ async function measure(
   const built = specs.map(({ kind, ...spec }, i) => {
     const schema = kit.filters.get(kind)?.schema.spec;
     const upstreams = 'pools' in spec ? { 'pools[0]': answering.name } : {};
-    const values = { 'File/bundle': bundle.toString('base64') };
     return { name: `f${i}`, kind, spec: schema?.parse(spec) as Record<string, unknown>, upstreams, values };
   });
   const pipeline = await preparePipeline(pipelineText({ filters: built }), kit);

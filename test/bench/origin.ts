@@ -11,6 +11,7 @@ import type { Row } from './rows.ts';
 /** What the origin answers; the bench compares bodies with it. */
 export const bodies: Readonly<Record<Row['path'], Buffer>> = {
   '/': Buffer.from('x'.repeat(109) + '\n'),
+  '/10k': Buffer.alloc(10_000, 'f'),
   '/64k': Buffer.from('y'.repeat(65535) + '\n'),
   '/10m': Buffer.from('z'.repeat(10_000_000 - 1) + '\n'),
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),

@@ -20,7 +20,7 @@ export interface Row {
   readonly name: string;
   readonly title: string;
   readonly traffic: Traffic;
-  readonly path: '/' | '/64k' | '/10m' | '/bench.Echo/Unary.call';
+  readonly path: '/' | '/10k' | '/64k' | '/10m' | '/bench.Echo/Unary.call';
   readonly connections: number;
   /** Requests at a time on each connection; more than one with HTTP/2 only. */
   readonly streams: number;
@@ -49,6 +49,7 @@ export const rows: readonly Row[] = [
   { ...plain, name: 'base', title: 'HTTP/1.1: 64 connections, 110-byte answers' },
   { ...plain, name: 'hosts', title: 'HTTP/1.1: 64 connections, 1,000 hosts', hosts: 1000 },
   { ...plain, name: 'tls', title: 'HTTP/1.1 over TLS, keep-alive', tls: 'ecdsa', peers: servers },
+  { ...plain, name: 'file', title: 'FileServer: a file of 10 KB', path: '/10k', peers: [nginx, easegress] },
   { ...plain, name: 'large', title: 'HTTP/1.1: 64 KiB answers', path: '/64k' },
   {
     ...plain,

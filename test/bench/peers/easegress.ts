@@ -17,7 +17,10 @@ function withThreads(name: string, threads: number): Peer {
       const folder = path.join(args.dir, 'manifests');
       mkdirSync(folder, { recursive: true });
       const names = args.task.hosts === 0 ? [''] : hostNames(args.task.hosts);
-      writeFileSync(path.join(folder, 'origin.yaml'), pipeline(args));
+      writeFileSync(
+        path.join(folder, 'origin.yaml'),
+        args.task.root === undefined ? pipeline(args) : fileServer(args.task.root),
+      );
       for (const [i, host] of names.entries())
         writeFileSync(path.join(folder, `route-${i}.yaml`), server(`r${i}`, host, args));
       const admin = `127.0.0.1:${args.adminPort}`;
@@ -62,5 +65,14 @@ spec:
     kind: Proxy
 ${task.large ? '    serverMaxBodySize: -1\n' : ''}    pools:
     - servers: [{ url: "${task.grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort}" }]
+`;
+}
+
+function fileServer(root: string): string {
+  return `apiVersion: easegress.megaease.com/v1alpha1
+kind: Pipeline
+metadata: { name: origin }
+spec:
+  filters: [{ name: files, kind: FileServer, root: ${JSON.stringify(root)} }]
 `;
 }

@@ -24,7 +24,8 @@ http {
   server_names_hash_max_size 8192; server_names_hash_bucket_size 128;
   keepalive_requests 1000000000; keepalive_timeout 60s;
   upstream origin { server 127.0.0.1:${upstreamPort}; keepalive 1024; keepalive_requests 1000000000; }
-  ${servers(args, task.grpc ? grpcLocation : httpLocation)}
+  ${task.root === undefined ? '' : `root ${task.root}; sendfile on; tcp_nopush on; open_file_cache max=100;`}
+  ${servers(args, task.root !== undefined ? '' : task.grpc ? grpcLocation : httpLocation)}
 }
 `,
     );

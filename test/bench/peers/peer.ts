@@ -10,6 +10,8 @@ export interface Task {
   readonly grpc: boolean;
   /** Answers are larger than what a gateway may take for reasonable without being told. */
   readonly large: boolean;
+  /** Serves the files of this folder instead of asking the origin. */
+  readonly root?: string;
 }
 
 /** Paths of PEM files. */
