@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -54,6 +54,14 @@ describe('easegress validate', () => {
     const told = await run('validate', ['-f', '-']);
     expect(told.out).toContain('objects, ');
     expect(await run('validate', ['-f', '-'], Buffer.from(`\ufeff${objects}`, 'utf16le'))).toEqual(told);
+  });
+
+  it('ignores the files of npm beside a custom filter', async () => {
+    const project = join(folder, '.project');
+    await mkdir(join(project, 'node_modules'), { recursive: true });
+    for (const name of ['package.json', 'tsconfig.json', 'node_modules/data.json', 'my-package.json'])
+      await writeFile(join(project, name), '{"name": "a"}');
+    expect((await run('validate', ['-f', project])).out.match(/[\w-]+\.json/g)).toEqual(['my-package.json']);
   });
 
   it('tells every finding with its place and ends with 1', async () => {

@@ -183,8 +183,12 @@ const nothing: ReadonlyMap<string, RawObject> = new Map();
 const noPlaces: ReadonlySet<string> = new Set();
 
 function stateOf(place: string, contents: FileText | FileProblem, before: FileState | undefined): FileState {
-  return 'text' in contents ? readState(place, contents.text, before) : brokenState(place, contents, before);
+  const state = 'text' in contents ? readState(place, contents.text, before) : brokenState(place, contents, before);
+  return state.objects.size === 0 && npmFile.test(place) ? { ...state, findings: [] } : state;
 }
+
+/** Folders with custom filters contain these, and they are not meant as manifests. */
+const npmFile = /(?:^|[\\/])(?:node_modules[\\/]|(?:package|package-lock|[jt]sconfig)\.json$|pnpm-lock\.yaml$)/;
 
 function readState(place: string, text: string, before: FileState | undefined): FileState {
   const yaml = readYaml(text, before?.parts);
