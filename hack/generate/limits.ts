@@ -4,6 +4,7 @@ import { maxSharedBudgets } from '#proxy/contract/budget-use.ts';
 import { maxStates } from '#proxy/contract/live-state.ts';
 import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
+import { maxRegoBytes, regoTimeoutMs } from '#operator/sources/rego/opa-build.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
 import { maxUntaken } from '#proxy/http2/connection.ts';
@@ -324,6 +325,12 @@ function objects(): Row[] {
   const proxy = filterBounds('Proxy');
   return [
     ['size of a manifest file', size(maxFileBytes), none, '`FileTooLarge`: its previous objects stay in effect'],
+    [
+      'size of Rego source from `valueFrom`; time to compile a policy',
+      `${size(maxRegoBytes)}; ${time(regoTimeoutMs)}`,
+      none,
+      '`PolicyNotCompiled`: proxies keep the previous pipeline',
+    ],
     ['size of a file that a filter names', size(maxFileBytes), none, '`ValueNotFound`: the pipeline answers 503'],
     [
       'manifests in a folder',

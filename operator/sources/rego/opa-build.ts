@@ -14,15 +14,15 @@ export interface Build {
   readonly retry: boolean;
 }
 
-const timeoutMs = 10_000;
-const maxSourceBytes = 1024 * 1024;
+export const regoTimeoutMs = 10_000;
+export const maxRegoBytes = 1024 * 1024;
 /** The limit of a value unit. */
 const maxBundleBytes = 8 * 1024 * 1024;
 const byHand = 'compile it with `opa build -t wasm -e http/allow` and refer to the bundle with `valueFrom`';
 
 /** Never rejects. */
 export async function buildRego(source: Buffer, signal?: AbortSignal): Promise<Build> {
-  if (source.length > maxSourceBytes) return refused('the policy is larger than 1 MiB');
+  if (source.length > maxRegoBytes) return refused('the policy is larger than 1 MiB');
   const text = textOf(source);
   if (/\brego\.metadata\./.test(text)) return refused('the policy uses `rego.metadata`');
   try {
@@ -82,7 +82,7 @@ async function buildIn(folder: string, signal: AbortSignal | undefined): Promise
 async function run(cwd: string, flags: readonly string[], signal: AbortSignal | undefined): Promise<string | null> {
   const args = ['build', '-t', 'wasm', '-e', 'http/allow', ...flags, 'policy.rego'];
   try {
-    await promisify(execFile)('opa', args, { cwd, signal, timeout: timeoutMs, killSignal: 'SIGKILL' });
+    await promisify(execFile)('opa', args, { cwd, signal, timeout: regoTimeoutMs, killSignal: 'SIGKILL' });
     return null;
   } catch (error) {
     const { code, stdout = '', stderr = '' } = error as ExecFileException;
@@ -110,7 +110,7 @@ function failureOf({ code, killed, signal, syscall }: ExecFileException): Compil
       remedy: `install Open Policy Agent (in a cluster, use the image target \`with-opa\`), or ${byHand}`,
     };
   }
-  if (killed === true) return { fault: `the policy did not compile within ${timeoutMs / 1000} s`, remedy: byHand };
+  if (killed === true) return { fault: `the policy did not compile within ${regoTimeoutMs / 1000} s`, remedy: byHand };
   return {
     fault: `the policy could not be compiled (${String(code ?? signal)})`,
     remedy: `check that \`opa version\` works and that ${tmpdir()} is writable`,
