@@ -6,8 +6,8 @@ import { sourced } from '#proxy/primitives/sourced-text.ts';
 import { headerName } from './header-schema.ts';
 import { mtlsSchema } from './mtls-schema.ts';
 
-const broker = requiredText('Address of a broker, as `host:port`.', 260)
-  .refine((address) => /^(?:\[[\da-f:.]+\]|[^\s:/[\]]+):\d{1,5}$/i.test(address), {
+const broker = requiredText('Address of a broker, as `host:port`. `:port` means localhost.', 260)
+  .refine((address) => /^(?:\[[\da-f:.]+\]|[^\s:/[\]]*):\d{1,5}$/i.test(address), {
     error: 'host and port of a broker, such as `kafka.default:9092`',
   })
   .meta({ server: true });

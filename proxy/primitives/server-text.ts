@@ -37,6 +37,6 @@ export function serversIn(schema: z.ZodType, value: unknown, path: ServerUse['pa
 /** Of a URL, of `host:port`, or of what is a host already. */
 function hostIn(text: string): string {
   const [, named = text] = /^(\[.*\]|[^:]*):\d+$/.exec(text) ?? [];
-  const host = text.includes('://') ? (URL.parse(text)?.hostname ?? text) : named;
+  const host = text.includes('://') ? (URL.parse(text)?.hostname ?? text) : named || 'localhost';
   return host.toLowerCase().replace(/^\[(.*)\]$/, '$1');
 }

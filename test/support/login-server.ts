@@ -55,11 +55,13 @@ export class LoginServer implements AsyncDisposable {
   }
 
   /** The server of before is forgotten, with its key and its tokens. */
-  async exchangeKey(kid: string): Promise<void> {
+  async exchangeKey(kid: string, idTokenAlgorithm = 'RS256'): Promise<void> {
     const { privateKey } = await generateKeyPair('RS256', { extractable: true });
     const jwt = { scope: 'read write', audience, accessTokenFormat: 'jwt', jwt: { sign: { alg: 'RS256' } } };
     const provider = new Provider(this.issuer, {
       jwks: { keys: [{ ...(await exportJWK(privateKey)), kid, alg: 'RS256', use: 'sig' }] },
+      enabledJWA: { idTokenSigningAlgValues: [idTokenAlgorithm] },
+      clientDefaults: { id_token_signed_response_alg: idTokenAlgorithm },
       scopes: ['read', 'write'],
       clients: [
         {

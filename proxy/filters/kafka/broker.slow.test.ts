@@ -86,7 +86,7 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     own.warn = (fields) => reasons.push(String(fields['reason']));
     own.values['File/password'] = 'lovelace\n';
     if (outbound !== undefined) own.outbound = outbound;
-    const backend = [`localhost:${broker.secure.sasl}`];
+    const backend = [`:${broker.secure.sasl}`];
     const spec = { backend, topic: { default: 'secure' }, sync: true, tls: trusting(), sasl, ...changes };
     const run = send(await FilterBench.prepared(kafka, spec, own), JSON.stringify(changes));
     await expect.poll(() => run.end, { timeout: 30_000 }).not.toBeNull();

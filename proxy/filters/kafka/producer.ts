@@ -33,7 +33,7 @@ export async function openSender(
   const open = (): Producer => {
     const producer = new library.Producer({
       clientId: 'easegress',
-      bootstrapBrokers: [...brokers],
+      bootstrapBrokers: brokers.map((address) => address.replace(/^:/, 'localhost:')),
       connectTimeout: 2 * patienceMs,
       requestTimeout: patienceMs,
       timeout: patienceMs,

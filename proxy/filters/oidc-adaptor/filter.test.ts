@@ -36,6 +36,24 @@ describe('a person without a session', () => {
     expect(headers?.getAll('cookie')).toEqual(['cart=7']);
   });
 
+  it('returns to the host of the request if redirectURI is a path', async () => {
+    const browser = await open({ ...specFor(login), redirectURI: '/callback' });
+    const get = (url: string) => browser.get(url, {}, { scheme: 'https', authority: 'shop.test' });
+    await browser.ask('/');
+    const back = await get(await login.logIn(locationOf(await get('/orders'))));
+    expect(locationOf(back)).toBe(`${site}/orders`);
+    expect(back.response?.headers.get('set-cookie')).toMatch(/; Secure$/);
+    expect(statusOf(await get('/orders'))).toEqual(passed);
+  });
+
+  it('logs in at a provider that signs with the client secret', async () => {
+    await using other = await LoginServer.start();
+    await other.exchangeKey('unused', 'HS256');
+    const browser = await LoginBrowser.open(other);
+    await browser.logIn();
+    expect(statusOf(await browser.get('/'))).toEqual(passed);
+  });
+
   it('is sent to the login page with everything that protects the login', async () => {
     const run = await (await open()).ask('/');
     const page = new URL(locationOf(run));
@@ -225,6 +243,6 @@ describe('a provider that only knows OAuth 2', () => {
     const stated = { clientId: 'a', clientSecret: 'b', redirectURI: `${site}/callback` };
     const findings = check?.(spec.parse({ ...stated, tokenEndpoint: 'https://a.test/token' }));
     expect(findings?.map(([field]) => field)).toEqual(['authorizationEndpoint', 'userinfoEndpoint']);
-    expect(spec.safeParse({ ...stated, redirectURI: '/callback' }).success).toBe(false);
+    expect(spec.safeParse({ ...stated, redirectURI: '//a.test/callback' }).success).toBe(false);
   });
 });

@@ -12,7 +12,7 @@ import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { LoginRefused, openProvider } from './provider.ts';
 import { Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
-import { type Login, type Session, SessionCookies } from './session-cookies.ts';
+import { type Login, type Session, SessionCookies, setCookies } from './session-cookies.ts';
 
 /** Characters of what the login cookie can hold. */
 const longestTarget = 1024;
@@ -20,11 +20,17 @@ const longestTarget = 1024;
 export const oidcAdaptor = defineFilter({
   schema: oidcAdaptorSchema,
   async create(spec, scope) {
-    const redirect = new URL(spec.redirectURI);
+    const redirect = new URL(spec.redirectURI, 'http://relative');
+    const fixedOrigin = spec.redirectURI.startsWith('/') ? null : redirect.origin;
+    // Clients choose the host, but the provider only accepts registered URLs.
+    const originOf = ({ request }: RequestContext): string =>
+      fixedOrigin ?? `${request?.scheme ?? ''}://${request?.authority ?? ''}`;
+    const redirectOf = (ctx: RequestContext): string =>
+      fixedOrigin === null ? (URL.parse(spec.redirectURI, originOf(ctx))?.href ?? '') : spec.redirectURI;
     const secret = scope.value(spec.clientSecret);
     const { cookieName: name, sessionDuration: _, clientSecret: __, logoutPath, ...trusted } = spec;
     const owner = canonicalJson(['OIDCAdaptor', scope.id, trusted]);
-    const cookies = new SessionCookies({ name, secret, owner, redirect });
+    const cookies = new SessionCookies({ name, secret, owner, loginPath: redirect.pathname });
     const trouble = scope.trouble(spec.discovery ?? spec.tokenEndpoint ?? '');
     const provider = await openProvider(spec, secret, scope);
     const refreshes = new Refreshes(async (former) => {
@@ -62,7 +68,7 @@ export const oidcAdaptor = defineFilter({
 
     function send(ctx: RequestContext, location: string, values: readonly string[]): string {
       const headers = HeaderList.of(['Location', location]);
-      setCookies(headers, values);
+      setCookies(headers, values, originOf(ctx));
       answerWith(ctx, 302, '', headers);
       return 'oidcFiltered';
     }
@@ -70,7 +76,11 @@ export const oidcAdaptor = defineFilter({
     function logIn(ctx: RequestContext, request: PipelineRequest): string {
       if (!isNavigation(request)) return refuse(ctx, noPage);
       const [state, nonce, verifier] = [randomText(), randomText(), randomText()];
-      const page = provider.loginPage({ state, nonce, verifier }, sha256(verifier).toString('base64url'));
+      const page = provider.loginPage(
+        { state, nonce, verifier },
+        sha256(verifier).toString('base64url'),
+        redirectOf(ctx),
+      );
       if (page === null) return refuse(ctx, unavailable);
       return send(ctx, page, [cookies.begin({ state, nonce, verifier, target: targetOf(request) })]);
     }
@@ -78,14 +88,14 @@ export const oidcAdaptor = defineFilter({
     async function comeBack(ctx: RequestContext, query: string, login: Login): Promise<string> {
       let kept: string[];
       try {
-        kept = cookies.keep(await provider.session(query, login));
+        kept = cookies.keep(await provider.session(query, login, redirectOf(ctx)));
       } catch (error) {
         if (error instanceof LoginRefused) return refuse(ctx, rejection(scope, 401, error.message));
         trouble(error);
         return refuse(ctx, unavailable);
       }
       // With the host, so that a path that begins with two slashes leads nowhere else.
-      return send(ctx, redirect.origin + login.target, [...kept, cookies.end(login)]);
+      return send(ctx, originOf(ctx) + login.target, [...kept, cookies.end(login)]);
     }
 
     function logOut(ctx: RequestContext, session: Session | null): string {
@@ -93,7 +103,7 @@ export const oidcAdaptor = defineFilter({
       if (page !== null) return send(ctx, page, cookies.clear());
       // A redirect to the site would log the user in again.
       const headers = HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']);
-      setCookies(headers, cookies.clear());
+      setCookies(headers, cookies.clear(), originOf(ctx));
       answerWith(ctx, 200, 'You are logged out.\n', headers);
       return 'oidcFiltered';
     }
@@ -101,21 +111,22 @@ export const oidcAdaptor = defineFilter({
     async function refresh(ctx: RequestContext, request: PipelineRequest, session: Session): Promise<string> {
       const outcome = await refreshes.of(session);
       if (typeof outcome === 'object') {
-        ctx.onResponse(({ headers }) => setCookies(headers, outcome.cookies));
-        return pass(request, outcome.session);
+        const origin = originOf(ctx);
+        ctx.onResponse(({ headers }) => setCookies(headers, outcome.cookies, origin));
+        return pass(ctx, request, outcome.session);
       }
-      if (Date.now() < session.until) return pass(request, session);
+      if (Date.now() < session.until) return pass(ctx, request, session);
       return outcome === 'refused' ? logIn(ctx, request) : refuse(ctx, unavailable);
     }
 
-    function pass(request: PipelineRequest, { accessToken, idToken, userInfo }: Session): string {
+    function pass(ctx: RequestContext, request: PipelineRequest, { accessToken, idToken, userInfo }: Session): string {
       const { headers } = request;
       cookies.remove(headers);
       headers.set('X-Access-Token', accessToken);
       if (idToken === '') headers.delete('x-id-token');
       else headers.set('X-ID-Token', idToken);
       headers.set('X-User-Info', userInfo);
-      headers.set('X-Origin-Request-URL', redirect.origin + request.target);
+      headers.set('X-Origin-Request-URL', originOf(ctx) + request.target);
       return '';
     }
 
@@ -130,13 +141,13 @@ export const oidcAdaptor = defineFilter({
         if (answer === null) {
           if (session === null) return logIn(ctx, request);
           const isDue = session.refresh !== undefined && Date.now() >= session.refresh.at;
-          return isDue ? refresh(ctx, request, session) : pass(request, session);
+          return isDue ? refresh(ctx, request, session) : pass(ctx, request, session);
         }
 
         const state = answer.get('state') ?? '';
         const login = cookies.login(request.headers, state);
         // Somebody has reloaded the page, or logged in elsewhere meanwhile.
-        if (login === null) return session === null ? refuse(ctx, unknown) : send(ctx, `${redirect.origin}/`, []);
+        if (login === null) return session === null ? refuse(ctx, unknown) : send(ctx, `${originOf(ctx)}/`, []);
         const error = answer.get('error');
         if (error === null) return comeBack(ctx, rawQueryOf(request.target), login);
         return refuse(ctx, rejection(scope, 403, `the provider refused the login: ${error.slice(0, 100)}`));
@@ -144,12 +155,6 @@ export const oidcAdaptor = defineFilter({
     };
   },
 });
-
-/** No cache may store a response with a session. */
-function setCookies(headers: HeaderList, values: readonly string[]): void {
-  headers.set('Cache-Control', 'no-store');
-  for (const value of values) headers.append('Set-Cookie', value);
-}
 
 function randomText(): string {
   return randomBytes(32).toString('base64url');

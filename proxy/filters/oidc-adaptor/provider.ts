@@ -25,9 +25,9 @@ export class LoginRefused extends Error {}
 
 export interface Provider {
   /** Null until discovery has succeeded. */
-  loginPage(login: Omit<Login, 'until' | 'target'>, challenge: string): string | null;
+  loginPage(login: Omit<Login, 'until' | 'target'>, challenge: string, redirectURI: string): string | null;
   /** Trades the answer in the query for tokens. Rejects with LoginRefused, or another error when there is no answer. */
-  session(query: string, login: Login): Promise<Session>;
+  session(query: string, login: Login, redirectURI: string): Promise<Session>;
   /** Rejects like `session`. */
   refresh(session: Session): Promise<Session>;
   /** Null if the provider has none. */
@@ -58,7 +58,10 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     // Whether a provider without TLS is good enough was decided with its URL.
     const stated = spec.discovery ?? value.token_endpoint ?? '';
     if (stated.startsWith('http:')) client.allowInsecureRequests(configuration);
-    if (value.jwks_uri !== undefined) client.enableNonRepudiationChecks(configuration);
+    // The library only verifies public-key signatures. Tokens straight from the token endpoint need no such check
+    // (OpenID Connect Core 3.1.3.7).
+    const onlyHmac = /^(?:HS\d+,?)+$/.test(String(value.id_token_signing_alg_values_supported));
+    if (value.jwks_uri !== undefined && !onlyHmac) client.enableNonRepudiationChecks(configuration);
     latest = { metadata: value, configuration };
     return configuration;
   }
@@ -69,8 +72,8 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     return configuration;
   }
 
-  async function exchange(query: string, login: Login): Promise<Session> {
-    const url = new URL(spec.redirectURI);
+  async function exchange(query: string, login: Login, redirectURI: string): Promise<Session> {
+    const url = new URL(redirectURI);
     url.search = query;
     // The issuer is only known from a discovery document.
     if (spec.discovery === undefined) url.searchParams.delete('iss');
@@ -112,14 +115,14 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
   }
 
   return {
-    loginPage({ state, nonce }, challenge) {
+    loginPage({ state, nonce }, challenge, redirectURI) {
       const configuration = configured();
       if (configuration === null) return null;
       const page = client.buildAuthorizationUrl(configuration, {
         ...spec.authorizationParams,
         client_id: spec.clientId,
         response_type: 'code',
-        redirect_uri: spec.redirectURI,
+        redirect_uri: redirectURI,
         scope: scopes.join(' '),
         state,
         ...(isOpenId ? { nonce } : {}),
@@ -132,7 +135,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       if (metadata.value?.end_session_endpoint === undefined) return null;
       return client.buildEndSessionUrl(required(), idToken === '' ? {} : { id_token_hint: idToken }).href;
     },
-    session: (query, login) => limited(() => exchange(query, login)),
+    session: (query, login, redirectURI) => limited(() => exchange(query, login, redirectURI)),
     refresh: (session) => limited(() => refresh(session)),
   };
 }
@@ -188,7 +191,8 @@ function readMetadata(text: string): Metadata {
 function fetchThrough({ outbound }: FilterScope, redirectURI: string): Client.CustomFetch {
   return async (url, { body, headers, signal }) => {
     // It must be what the login page got, to the letter; the library takes it from the URL of the answer.
-    if (body instanceof URLSearchParams && body.has('redirect_uri')) body.set('redirect_uri', redirectURI);
+    if (body instanceof URLSearchParams && body.has('redirect_uri') && !redirectURI.startsWith('/'))
+      body.set('redirect_uri', redirectURI);
     const text = body instanceof URLSearchParams ? body.toString() : undefined;
     const answer = await outbound.ask({
       url,

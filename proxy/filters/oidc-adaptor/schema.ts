@@ -25,9 +25,11 @@ const spec = z.strictObject({
   tokenEndpoint: serverUrl('Token endpoint of such a provider.').optional(),
   userinfoEndpoint: serverUrl('User info endpoint of such a provider.').optional(),
   redirectURI: requiredText(
-    'URL of the gateway to which users return after logging in. Its path must lead to this filter.',
+    'URL of the gateway to which users return after logging in. Its path must lead to this filter. A path alone gets the scheme and host of each request.',
     2048,
-  ).refine(isServerUrl, { error: 'a URL with `https://` or `http://`, such as `https://shop.example/callback`' }),
+  ).refine((uri) => isServerUrl(uri) || /^\/(?!\/)[^\s?#\\]*$/.test(uri), {
+    error: 'a URL such as `https://shop.example/callback`, or a path such as `/callback`',
+  }),
   scopes: list(requiredText('Scope.'), 64, 'What the provider is asked for.')
     .min(1)
     .meta({ description: 'Scopes to ask for. Default: `openid profile email`, or `user` without `discovery`.' })

@@ -31,8 +31,8 @@ export interface CookieOptions {
   readonly name: string;
   readonly secret: string;
   readonly owner: string;
-  /** Where people come back to. */
-  readonly redirect: URL;
+  /** Path of `redirectURI`. */
+  readonly loginPath: string;
 }
 
 const loginMs = 600_000;
@@ -47,15 +47,13 @@ const remembered = 4 * 1024 * 1024;
 export class SessionCookies {
   private readonly name: string;
   private readonly seal: CookieSeal;
-  private readonly attributes: string;
   private readonly loginPath: string;
   private readonly known = new RecentTexts<Session>(remembered);
 
-  constructor({ name, secret, owner, redirect }: CookieOptions) {
+  constructor({ name, secret, owner, loginPath }: CookieOptions) {
     this.seal = new CookieSeal(secret, owner);
     this.name = `${name}-${this.seal.mark}`;
-    this.attributes = `; HttpOnly; SameSite=Lax${redirect.protocol === 'https:' ? '; Secure' : ''}`;
-    this.loginPath = redirect.pathname;
+    this.loginPath = loginPath;
   }
 
   /** Null unless it is valid or can be refreshed. */
@@ -94,16 +92,13 @@ export class SessionCookies {
     return Array.from({ length: count }, (_, i) => {
       const part = sealed.slice(i * longestCookie, (i + 1) * longestCookie);
       const cookie = i === 0 ? `${this.name}=${count}.${part}` : `${this.name}-${i}=${part}`;
-      return `${cookie}; Path=/; Max-Age=${seconds}${this.attributes}`;
+      return `${cookie}; Path=/; Max-Age=${seconds}`;
     });
   }
 
   /** Values of `Set-Cookie` that delete the session. */
   clear(): string[] {
-    return Array.from(
-      { length: mostCookies },
-      (_, i) => `${this.name}${i === 0 ? '' : `-${i}`}=; Path=/; Max-Age=0${this.attributes}`,
-    );
+    return Array.from({ length: mostCookies }, (_, i) => `${this.name}${i === 0 ? '' : `-${i}`}=; Path=/; Max-Age=0`);
   }
 
   /** Of a login that begins. Only the path that people come back to gets it. */
@@ -125,7 +120,7 @@ export class SessionCookies {
   }
 
   private loginCookie(state: string, value: string, seconds: number): string {
-    return `${this.loginName(state)}=${value}; Path=${this.loginPath}; Max-Age=${seconds}${this.attributes}`;
+    return `${this.loginName(state)}=${value}; Path=${this.loginPath}; Max-Age=${seconds}`;
   }
 
   private loginName(state: string): string {
@@ -146,4 +141,11 @@ export class SessionCookies {
 
 function endOf({ until, refresh }: Session): number {
   return Math.max(until, refresh?.until ?? 0);
+}
+
+/** Adds values from SessionCookies to a response of `origin`, which no cache may store then. */
+export function setCookies(headers: HeaderList, values: readonly string[], origin: string): void {
+  const attributes = `; HttpOnly; SameSite=Lax${origin.startsWith('https:') ? '; Secure' : ''}`;
+  headers.set('Cache-Control', 'no-store');
+  for (const value of values) headers.append('Set-Cookie', value + attributes);
 }

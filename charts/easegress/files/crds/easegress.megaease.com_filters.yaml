@@ -1127,7 +1127,7 @@ spec:
                   items:
                     type: string
                     maxLength: 260
-                    description: Address of a broker, as `host:port`.
+                    description: Address of a broker, as `host:port`. `:port` means localhost.
                   description: Bootstrap brokers.
                   x-kubernetes-list-type: atomic
                 topic:
@@ -1303,7 +1303,7 @@ spec:
                 redirectURI:
                   type: string
                   maxLength: 2048
-                  description: URL of the gateway to which users return after logging in. Its path must lead to this filter.
+                  description: URL of the gateway to which users return after logging in. Its path must lead to this filter. A path alone gets the scheme and host of each request.
                 scopes:
                   maxItems: 64
                   type: array
