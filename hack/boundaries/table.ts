@@ -71,6 +71,8 @@ export const rooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['lru-cache'],
   },
+  // Texts with variables of a request, such as `$uri`.
+  'proxy/variables': { rooms: ['proxy/exchange', 'proxy/pipeline/filter.ts', 'proxy/primitives'] },
   // Of a filter: its own folder, the shared matcher, and contract types.
   'proxy/filters': {
     rooms: [
@@ -83,6 +85,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/pipeline',
       'proxy/template',
       'proxy/upstream/upstream.ts',
+      'proxy/variables',
       ...contract,
     ],
     packages: ['zod'],

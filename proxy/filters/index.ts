@@ -24,6 +24,7 @@ import { requestBuilder } from './request-builder/filter.ts';
 import { responseAdaptor } from './response-adaptor/filter.ts';
 import { responseBuilder } from './response-builder/filter.ts';
 import { resultBuilder } from './result-builder/filter.ts';
+import { rewriter } from './rewriter/filter.ts';
 import { simpleHttpProxy } from './simple-http-proxy/filter.ts';
 import { validator } from './validator/filter.ts';
 import { webSocketProxy } from './web-socket-proxy/filter.ts';
@@ -52,6 +53,7 @@ const definitions: readonly FilterDefinition[] = [
   responseAdaptor,
   responseBuilder,
   resultBuilder,
+  rewriter,
   simpleHttpProxy,
   validator,
   webSocketProxy,

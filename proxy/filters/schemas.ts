@@ -29,6 +29,7 @@ import { requestBuilderSchema } from './request-builder/schema.ts';
 import { responseAdaptorSchema } from './response-adaptor/schema.ts';
 import { responseBuilderSchema } from './response-builder/schema.ts';
 import { resultBuilderSchema } from './result-builder/schema.ts';
+import { rewriterSchema } from './rewriter/schema.ts';
 import { simpleHttpProxySchema } from './simple-http-proxy/schema.ts';
 import { topicMapperSchema } from './topic-mapper/schema.ts';
 import { validatorSchema } from './validator/schema.ts';
@@ -71,6 +72,7 @@ const list = [
   responseAdaptorSchema,
   responseBuilderSchema,
   resultBuilderSchema,
+  rewriterSchema,
   simpleHttpProxySchema,
   topicMapperSchema,
   validatorSchema,

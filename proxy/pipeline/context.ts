@@ -59,6 +59,7 @@ export class Context implements RequestContext {
   aborted: ProxyError | null = null;
   /** Why the answer is not the upstream's; the last fail() counts. */
   failure: ProxyError | null = null;
+  variables: object | null = null;
   tags: string[] | null = null;
   upstreamNotes: UpstreamNote[] | null = null;
   readonly traces: PipelineTrace[] = [];

@@ -77,6 +77,8 @@ export interface RequestContext {
   readonly responses: ReadonlyMap<string, PipelineResponse>;
   /** `data.PIPELINE` is the pipeline's data. */
   readonly data: Record<string, unknown>;
+  /** Belongs to `proxy/variables`, which creates it on first use. */
+  variables: object | null;
   readonly peer: Peer;
   /** Null unless a filter on the route `caches`. */
   readonly arrival: Arrival | null;

@@ -7,6 +7,7 @@
 // Go's meaning.
 
 import { RE2JS } from 're2js';
+import { simpleRegexp } from './simple-regexp.ts';
 
 /** Longer patterns are refused: the automaton grows with them. */
 export const maxPatternLength = 4096;
@@ -81,6 +82,11 @@ export interface Regexp {
   matches(text: string, most: number): [start: number, end: number][];
   /** What the first group of the first match holds; null without a match or a group. */
   firstGroup(text: string): string | null;
+  /** The first match, followed by its groups; null without a match. */
+  groups(text: string): readonly (string | undefined)[] | null;
+  readonly groupCount: number;
+  /** The numbers of named groups. */
+  readonly groupNames: Readonly<Record<string, number>>;
 }
 
 export class RegexpError extends Error {
@@ -141,6 +147,11 @@ export function anchoredLiteral(pattern: string): string {
   return literal;
 }
 
+/** A pattern that matches `text`. */
+export function quoteRegexp(text: string): string {
+  return text.replaceAll(/[\\^$.|?*+()[\]{}]/g, String.raw`\$&`);
+}
+
 const caret = 0x5e;
 const special = '\\^$.|?*+()[]{}';
 const punctuation = '\\^$.|?*+()[]{}/-_~%@=&,:;!#"\'<> ';
@@ -151,6 +162,7 @@ class LinearRegexp implements Regexp {
   /** In characters, its counts written out. A match takes at most time in proportion to it and to the text. */
   private readonly size: number;
   private readonly re2: RE2JS;
+  private readonly simple: RegExp | null;
   private readonly literal: string;
   private readonly shape: 'anywhere' | 'start' | 'end' | 'whole' | 'none';
   private isBounded = false;
@@ -166,6 +178,7 @@ class LinearRegexp implements Regexp {
     const inner = pattern.slice(atStart ? 1 : 0, atEnd ? pattern.length - 1 : pattern.length);
     const literal = literalOf(inner);
     this.literal = literal ?? '';
+    this.simple = literal === null ? simpleRegexp(pattern) : null;
     if (literal === null) this.shape = 'none';
     else if (atStart) this.shape = atEnd ? 'whole' : 'start';
     else this.shape = atEnd ? 'end' : 'anywhere';
@@ -182,7 +195,9 @@ class LinearRegexp implements Regexp {
       case 'whole':
         return text === this.literal;
       case 'none':
-        return this.engine(text.length).test(text);
+        if (this.simple === null) return this.engine(text.length).test(text);
+        spend(text.length * this.size);
+        return this.simple.test(text);
       default:
         return this.shape satisfies never;
     }
@@ -245,6 +260,24 @@ class LinearRegexp implements Regexp {
   firstGroup(text: string): string | null {
     const matcher = this.engine(text.length).matcher(text);
     return matcher.groupCount() > 0 && matcher.find() ? (matcher.group(1) ?? '') : null;
+  }
+
+  groups(text: string): readonly (string | undefined)[] | null {
+    if (this.simple !== null) {
+      spend(text.length * this.size);
+      return this.simple.exec(text);
+    }
+    const matcher = this.engine(text.length).matcher(text);
+    if (!matcher.find()) return null;
+    return Array.from({ length: matcher.groupCount() + 1 }, (_, group) => matcher.group(group) ?? undefined);
+  }
+
+  get groupCount(): number {
+    return this.re2.groupCount();
+  }
+
+  get groupNames(): Readonly<Record<string, number>> {
+    return this.re2.namedGroups();
   }
 
   /** For a look at so many characters. */

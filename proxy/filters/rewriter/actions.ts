@@ -1,0 +1,97 @@
+// Compiles the actions of a step.
+
+import { ProxyError } from '#proxy/exchange/error.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import { answerWith } from '#proxy/pipeline/answers.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { forHeader, forPath, toBytes } from '#proxy/variables/bytes.ts';
+import { compileText, compileUrl } from '#proxy/variables/text.ts';
+import type { Variables } from '#proxy/variables/variables.ts';
+import { replacement, requestEdit, responseEdit, type ResponseEdit } from './headers.ts';
+import type { Run } from './run.ts';
+import type { Action } from './schema.ts';
+
+/** Returns the result of the filter if the action ends it. */
+export type Effect = (run: Run) => string | void;
+
+export function compileAction(action: Action): Effect {
+  const { set, path, query, method, requestHeader, responseHeader, replaceInResponseHeader, respond, result } = action;
+  if (set !== undefined) return assignment(set.name.toLowerCase(), set.value);
+  if (path !== undefined) return newPath(path);
+  if (query !== undefined) return newQuery(query);
+  if (method !== undefined) {
+    return ({ variables }) => {
+      variables.request.method = method;
+    };
+  }
+  if (requestHeader !== undefined) {
+    const edit = requestEdit(requestHeader);
+    return (run) => run.editRequest(edit);
+  }
+  if (responseHeader !== undefined) return onResponse(responseEdit(responseHeader));
+  if (replaceInResponseHeader !== undefined) return onResponse(replacement(replaceInResponseHeader));
+  if (respond !== undefined) return response(respond);
+  return action.dropBody === true ? dropBody : () => result;
+}
+
+function assignment(name: string, text: string): Effect {
+  if (name === 'args') return newQuery(text);
+  const value = compileText(text);
+  return ({ variables }) => variables.set(name, value(variables));
+}
+
+function newPath(text: string): Effect {
+  const value = compileText(text);
+  return ({ variables }) => {
+    const { request } = variables;
+    const path = forPath(value(variables));
+    request.target = (path.startsWith('/') ? path : `/${path}`) + rawQueryOf(request.target);
+  };
+}
+
+function newQuery(text: string): Effect {
+  const value = compileUrl(text, 'query');
+  return ({ variables }) => {
+    const { request } = variables;
+    const query = value(variables).replaceAll('#', '%23');
+    request.target = rawPathOf(request.target) + (query === '' ? '' : `?${query}`);
+  };
+}
+
+function onResponse(edit: ResponseEdit): Effect {
+  return (run) => run.editResponse(edit);
+}
+
+function dropBody({ variables: { request } }: Run): void {
+  request.body = null;
+  request.tunnel = null;
+  for (const name of ['content-length', 'content-type', 'content-encoding', 'expect']) request.headers.delete(name);
+}
+
+function response(fields: NonNullable<Action['respond']>): Effect {
+  const { status, relative = false, contentType = 'text/plain', reason = 'a step refuses the request' } = fields;
+  const location = fields.location === undefined ? null : compileUrl(fields.location);
+  const body = compileText(fields.body ?? '', escapeFor(contentType));
+  const type = forHeader(toBytes(contentType));
+  const error = status >= 400 ? new ProxyError('FilterRejected', reason, { status }) : null;
+  return ({ variables }) => {
+    const headers = new HeaderList();
+    const text = body(variables);
+    if (location !== null) headers.append('Location', completed(location(variables), relative, variables));
+    if (text !== '') headers.append('Content-Type', type);
+    answerWith(variables.ctx, status, Buffer.from(text, 'latin1'), headers);
+    if (error !== null) variables.ctx.fail(error);
+    return 'responded';
+  };
+}
+
+function completed(location: string, relative: boolean, { request, authority }: Variables): string {
+  if (!location.startsWith('/')) return location;
+  // Browsers would take `//` or `/\` for the start of another host.
+  return relative || authority === '' ? location.replace(/^[/\\]+/, '/') : `${request.scheme}://${authority}${location}`;
+}
+
+function escapeFor(contentType: string): (bytes: string) => string {
+  if (/html|xml/i.test(contentType)) return (bytes) => bytes.replaceAll(/[&<>"']/g, (c) => `&#${c.charCodeAt(0)};`);
+  return /json/i.test(contentType) ? (bytes) => JSON.stringify(bytes).slice(1, -1) : (bytes) => bytes;
+}

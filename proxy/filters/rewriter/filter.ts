@@ -1,0 +1,69 @@
+// Rewriter: runs steps from first to last. There are no loops, so the work for a request is bounded by the spec.
+
+import { defineFilter, type FilterInstance, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { beginEffort } from '#proxy/primitives/regexp.ts';
+import { variablesOf } from '#proxy/variables/variables.ts';
+import { compileAction, type Effect } from './actions.ts';
+import { compileCondition, type Test } from './conditions.ts';
+import { Run } from './run.ts';
+import { rewriterSchema, type Step } from './schema.ts';
+
+export const rewriter = defineFilter({
+  schema: rewriterSchema,
+  create: ({ steps }, scope) => new Rewriter(steps.map(compileStep), scope),
+});
+
+interface CompiledStep {
+  readonly tests: readonly Test[];
+  readonly effects: readonly Effect[];
+}
+
+class Rewriter implements FilterInstance {
+  private readonly steps: readonly CompiledStep[];
+  private readonly scope: FilterScope;
+
+  constructor(steps: readonly CompiledStep[], scope: FilterScope) {
+    this.steps = steps;
+    this.scope = scope;
+  }
+
+  handle(ctx: RequestContext): string {
+    const { request } = ctx;
+    if (request === null) return '';
+    const run = new Run(variablesOf(ctx, request), this.scope);
+    beginEffort();
+    const result = this.walk(run);
+    run.finish();
+    return result;
+  }
+
+  private walk(run: Run): string {
+    for (const { tests, effects } of this.steps) {
+      if (!allHold(tests, run)) continue;
+      for (const effect of effects) {
+        const result = effect(run);
+        if (result !== undefined) return result;
+      }
+    }
+    return '';
+  }
+}
+
+function allHold(tests: readonly Test[], run: Run): boolean {
+  for (const test of tests) if (!test(run)) return false;
+  return true;
+}
+
+/** Compiled steps have no state, and thousands of routes have the same few. */
+const recent = new Map<string, CompiledStep>();
+const mostRecent = 512;
+
+function compileStep(step: Step): CompiledStep {
+  const text = JSON.stringify(step);
+  const known = recent.get(text);
+  if (known !== undefined) return known;
+  const compiled = { tests: (step.when ?? []).map(compileCondition), effects: step.do.map(compileAction) };
+  if (recent.size >= mostRecent) recent.clear();
+  recent.set(text, compiled);
+  return compiled;
+}

@@ -1,0 +1,131 @@
+// Compiles the actions that change headers.
+
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { compile } from '#proxy/primitives/regexp.ts';
+import type { Getter } from '#proxy/variables/built-in.ts';
+import { forHeader, forUrl, toBytes } from '#proxy/variables/bytes.ts';
+import { compileText, constantOf } from '#proxy/variables/text.ts';
+import type { Variables } from '#proxy/variables/variables.ts';
+import { addVary } from '../vary.ts';
+import type { Action } from './schema.ts';
+
+export interface RequestEdit {
+  readonly value: Getter;
+  apply(request: PipelineRequest, value: string): void;
+}
+
+export type ResponseEdit = (response: PipelineResponse, variables: Variables) => void;
+
+type Fields<K extends keyof Action> = NonNullable<Action[K]>;
+
+/** The gateway frames messages and manages connections itself. */
+const ownHeaders = /^(connection|content-length|keep-alive|te|transfer-encoding|upgrade)$/;
+
+export function requestEdit({ name, value: text }: Fields<'requestHeader'>): RequestEdit {
+  const value = headerValue(text);
+  const write = writerOf(name, false);
+  if (name.toLowerCase() !== 'host') return { value, apply: ({ headers }, found) => write(headers, found) };
+  return {
+    value,
+    apply(request, found) {
+      if (found === '') return;
+      request.authority = forUrl(found);
+      request.headers.set('Host', request.authority);
+    },
+  };
+}
+
+export function responseEdit(fields: Fields<'responseHeader'>): ResponseEdit {
+  const { name, append = false, statuses } = fields;
+  const value = headerValue(fields.value);
+  const write = writerOf(name, append);
+  const types = fields.contentTypes?.map((type) => type.toLowerCase());
+  return ({ status, headers }, variables) => {
+    if (statuses !== undefined && !statuses.includes(status)) return;
+    if (types === undefined || types.includes(mediaType(headers))) write(headers, value(variables));
+  };
+}
+
+export function replacement(fields: Fields<'replaceInResponseHeader'>): ResponseEdit {
+  const lower = fields.name.toLowerCase();
+  const text = compileText(fields.with);
+  const prefix = compileText(fields.prefix ?? '');
+  const regexp = fields.matches === undefined ? null : compile(toBytes(fields.matches));
+  const replace = (value: string, variables: Variables): string => {
+    if (regexp === null) {
+      const start = prefix(variables);
+      return value.startsWith(start) ? text(variables) + value.slice(start.length) : value;
+    }
+    const groups = regexp.groups(value);
+    if (groups === null) return value;
+    variables.groups = groups;
+    return text(variables);
+  };
+  return ({ headers }, variables) => {
+    if (ownHeaders.test(lower)) return;
+    for (let at = headers.indexOf(lower); at !== -1; at = headers.indexOf(lower, at + 1)) {
+      headers.values[at] = fieldValue(replace(headers.values[at] ?? '', variables));
+    }
+  };
+}
+
+function headerValue(text: string): Getter {
+  const constant = constantOf(text);
+  if (constant !== null) {
+    const valid = fieldValue(constant);
+    return () => valid;
+  }
+  const value = compileText(text);
+  return (variables) => fieldValue(value(variables));
+}
+
+/** Without white space at its ends. trim() would also remove the byte 0xA0, which is part of UTF-8 characters. */
+function fieldValue(bytes: string): string {
+  let start = 0;
+  let end = bytes.length;
+  while (start < end && bytes.charCodeAt(start) <= 0x20) start++;
+  while (end > start && bytes.charCodeAt(end - 1) <= 0x20) end--;
+  return forHeader(bytes.slice(start, end));
+}
+
+function writerOf(name: string, append: boolean): (headers: HeaderList, value: string) => void {
+  const lower = name.toLowerCase();
+  if (ownHeaders.test(lower)) return () => undefined;
+  if (lower.includes('*')) return removerOf(lower.split('*'));
+  const isVary = append && lower === 'vary';
+  return (headers, value) => {
+    if (!append) headers.delete(lower);
+    if (value === '') return;
+    if (isVary) addVary(headers, value);
+    else headers.appendValid(name, value);
+  };
+}
+
+/** `parts`: the texts between the stars of a name. */
+function removerOf(parts: readonly string[]): (headers: HeaderList) => void {
+  const hasLetters = /[a-z]/.test(parts.join(''));
+  return (headers) => {
+    for (let at = headers.length - 1; at >= 0; at--) {
+      const name = headers.names[at] ?? '';
+      if (!matchesParts(hasLetters ? name.toLowerCase() : name, parts)) continue;
+      const lower = name.toLowerCase();
+      if (!ownHeaders.test(lower)) headers.delete(lower);
+    }
+  };
+}
+
+function matchesParts(name: string, parts: readonly string[]): boolean {
+  let from = 0;
+  for (const part of parts) {
+    const at = part === '' ? from : name.indexOf(part, from);
+    if (at === -1) return false;
+    from = at + part.length;
+  }
+  return name.startsWith(parts[0] ?? '') && name.endsWith(parts.at(-1) ?? '');
+}
+
+function mediaType(headers: HeaderList): string {
+  const [type = ''] = (headers.get('content-type') ?? '').split(';');
+  return type.trim().toLowerCase();
+}

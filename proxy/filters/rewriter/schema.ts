@@ -1,0 +1,105 @@
+// Fields of the Rewriter filter: steps, each with conditions and actions.
+
+import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { cidrField, flag, list, regexpField, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
+import { headerName, headerToken } from '../header-schema.ts';
+
+const longestText = 16_384;
+
+const condition = z
+  .strictObject({
+    value: text('Text with variables to test. Without a test, it must be neither empty nor `0`.').optional(),
+    equals: text('The value is exactly this text, which may have variables.', longestText).optional(),
+    matches: regexpField('The value matches. The groups become `$1` to `$9`, named groups variables.').optional(),
+    within: list(cidrField('An address or network.'), 16_384, 'The value is an address in one of these.').optional(),
+    chance: z.number().min(0).max(1).meta({ description: 'Holds for this share of requests, at random.' }).optional(),
+    not: flag('Inverts the condition.').optional(),
+  })
+  .refine(
+    ({ value, equals, matches, within, chance }) =>
+      (value === undefined) !== (chance === undefined) &&
+      [equals, matches, within, chance].filter((test) => test !== undefined).length <= 1,
+    { error: 'either `chance`, or `value` with at most one of `equals`, `matches` and `within`' },
+  )
+  .meta({ description: 'A condition.', protects: true });
+
+const header = {
+  name: headerName('Name of the header. When headers are removed, `*` matches any text.'),
+  value: text('New value, with variables. An empty value removes the header.', longestText),
+};
+
+export const ownResults = ['result0', 'result1', 'result2', 'result3', 'result4', 'result5', 'result6', 'result7', 'result8', 'result9'] as const;
+
+const action = z
+  .strictObject({
+    set: z
+      .strictObject({
+        name: requiredText('Name of the variable, without `$`. `args` changes the query.', 256),
+        value: text('Its value, with variables.', longestText),
+      })
+      .meta({ description: 'Sets a variable, also for later filters.' }),
+    path: requiredText('New path, decoded, with variables. The query is kept.', longestText),
+    query: text('New query without `?`, with variables.', longestText),
+    method: requiredText('New method.', 64).refine((name) => headerToken.test(name), { error: 'a method such as `GET`' }),
+    dropBody: flag('Removes the body of the request.'),
+    requestHeader: z.strictObject(header).meta({ description: 'Sets a request header when the filter ends.' }),
+    responseHeader: z
+      .strictObject({
+        ...header,
+        append: flag('Keeps existing headers of this name.').optional(),
+        statuses: list(statusCode('A status code.'), 500, 'Only for these status codes.').optional(),
+        contentTypes: list(requiredText('A media type.', 256), 64, 'Only for these media types.').optional(),
+      })
+      .meta({ description: 'Sets a response header, whichever filter responds.' }),
+    replaceInResponseHeader: z
+      .strictObject({
+        name: headerName('Name of the header.'),
+        prefix: text('Replaces this text, which may have variables, at the start of a value.', longestText).optional(),
+        matches: regexpField('Replaces the whole of a value that matches.').optional(),
+        with: text('The replacement, with variables and groups.', longestText),
+      })
+      .refine(({ prefix, matches }) => (prefix === undefined) !== (matches === undefined), {
+        error: 'either `prefix` or `matches`',
+      })
+      .meta({ description: 'Changes values of a response header, such as `Location` or `Set-Cookie`.' }),
+    respond: z
+      .strictObject({
+        status: statusCode('Status code.', 200),
+        location: text('URL to redirect to, with variables. A path gets the scheme and host of the request.', longestText).optional(),
+        relative: flag('Leaves a `location` that is a path without scheme and host.').optional(),
+        body: text('Body, with variables. They are escaped for HTML, XML and JSON.', 65_536).optional(),
+        contentType: text('Media type of the body. Default: `text/plain`.', 256).optional(),
+        reason: text('Why the request is refused, for the access log.', 256).optional(),
+      })
+      .meta({ description: 'Answers the request, with result `responded`.', protects: true }),
+    result: z
+      .enum(['', ...ownResults])
+      .meta({ description: 'Skips the remaining steps, with this result. An empty one continues the flow.' }),
+  })
+  .partial()
+  .refine((fields) => Object.keys(fields).length === 1, { error: 'exactly one action; list several one by one' })
+  .meta({ description: 'An action.' });
+
+const step = z
+  .strictObject({
+    when: list(condition, 64, 'Conditions, all of which must hold.').meta({ protects: true }).optional(),
+    do: list(action, 256, 'Actions, in order.'),
+  })
+  .meta({ description: 'A step.' });
+
+export type Condition = z.infer<typeof condition>;
+export type Action = z.infer<typeof action>;
+export type Step = z.infer<typeof step>;
+
+export const rewriterSchema = defineFilterSchema({
+  kind: 'Rewriter',
+  description: 'Rewrites, redirects or refuses requests and sets headers, by conditions on variables such as `$uri`.',
+  spec: z.strictObject({ steps: list(step, 2048, 'Steps, in order.') }),
+  results: ['responded', ...ownResults],
+  answers: ['responded'],
+  status: 'stable',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+});

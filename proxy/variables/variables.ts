@@ -1,0 +1,63 @@
+// The variables of one request. All filters of a request share them, so a later filter still knows the target that the client
+// sent, and the values that an earlier filter has set.
+
+import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import { normalPath } from '#proxy/primitives/normal-path.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
+import { unescapeBytes } from './bytes.ts';
+
+const noGroups: readonly string[] = [];
+
+export class Variables {
+  readonly ctx: RequestContext;
+  readonly request: PipelineRequest;
+  /** These three are as the first filter with variables found them. */
+  readonly method: string;
+  readonly target: string;
+  readonly authority: string;
+  /** The response whose status and headers are meant, if it is not that of the context. */
+  response: Pick<PipelineResponse, 'status' | 'headers'> | null = null;
+  /** Of the last regular expression that matched. */
+  groups: readonly (string | undefined)[] = noGroups;
+  /** The groups are parts of the decoded path. */
+  hasDecodedGroups = false;
+  private own: Map<string, string> | null = null;
+  private pathSource = '';
+  private decoded = '';
+
+  constructor(ctx: RequestContext, request: PipelineRequest) {
+    this.ctx = ctx;
+    this.request = request;
+    this.method = request.method;
+    this.target = request.target;
+    this.authority = request.authority;
+  }
+
+  /** The current path, decoded and normalised. */
+  get path(): string {
+    const { target } = this.request;
+    if (target !== this.pathSource) {
+      const decoded = unescapeBytes(rawPathOf(target));
+      this.pathSource = target;
+      this.decoded = normalPath(decoded) ?? normalPath(decoded.replaceAll(/\/\.\.(?=\/|$)/g, '/')) ?? '/';
+    }
+    return this.decoded;
+  }
+
+  /** `name` is in lower case. */
+  get(name: string): string | undefined {
+    return this.own?.get(name);
+  }
+
+  set(name: string, value: string): void {
+    (this.own ??= new Map()).set(name, value);
+  }
+}
+
+export function variablesOf(ctx: RequestContext, request: PipelineRequest): Variables {
+  const known = ctx.variables;
+  if (known instanceof Variables && known.request === request) return known;
+  const variables = new Variables(ctx, request);
+  ctx.variables = variables;
+  return variables;
+}
