@@ -10,6 +10,7 @@ import { insertFields } from './generate/filter-readme.ts';
 import { diagnosticsPage, filtersPage, resourcesPage } from './generate/pages.ts';
 import { folderOf } from './generate/names.ts';
 import { limitsPage } from './generate/limits.ts';
+import { nginxAnnotationsPage } from './generate/nginx-annotations.ts';
 import { rolesTemplate } from './generate/roles.ts';
 import { valuesSchema } from './generate/values-schema.ts';
 
@@ -36,6 +37,7 @@ export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   files.set('operator/resources/README.md', resourcesPage());
   files.set('proxy/contract/DIAGNOSTICS.md', diagnosticsPage());
   files.set('docs/limits.md', limitsPage());
+  files.set('docs/nginx-annotations.md', nginxAnnotationsPage());
   return files;
 }
 

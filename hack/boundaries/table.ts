@@ -176,7 +176,12 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/main.ts': { rooms: ['proxy'] },
   'proxy/settings.ts': { rooms: ['proxy/primitives', 'proxy/process'], packages: ['zod'] },
 
-  'operator/resources': { rooms: ['proxy/primitives', 'proxy/contract', ...filterSchemas], packages: ['zod'] },
+  // Translates annotations of ingress-nginx into fields of our own pipelines.
+  'operator/nginx': { rooms: ['proxy/variables/text.ts', ...filterSchemas, ...contract], pure: true },
+  'operator/resources': {
+    rooms: ['operator/nginx', 'proxy/primitives', 'proxy/contract', ...filterSchemas],
+    packages: ['zod'],
+  },
   'operator/kubernetes': { rooms: ['operator/resources', 'proxy/process', ...contract] },
   'operator/kubernetes/kubeconfig.ts': {
     rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts'],
@@ -192,7 +197,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   'operator/sources/watch-metrics.ts': { rooms: ['operator/sources', 'operator/kubernetes', 'proxy/process'] },
   'operator/store': { rooms: ['operator/resources', 'operator/sources/object-event.ts', ...contract] },
   'operator/compile': {
-    rooms: ['operator/resources', 'operator/store', ...filterSchemas, ...contract],
+    rooms: ['operator/nginx', 'operator/resources', 'operator/store', ...filterSchemas, ...contract],
     packages: ['zod'],
     pure: true,
   },

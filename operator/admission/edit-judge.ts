@@ -40,7 +40,9 @@ function errorsOf(
   { refusedEdit: _ofAnother, ...object }: RawObject,
   compiling: CompilerOptions,
 ): readonly Diagnostic[] {
-  const errors = parseObject(object).diagnostics.filter(isSlip);
+  const errors = parseObject(object, { defaultCertificate: false, nginx: compiling.ingress?.nginx }).diagnostics.filter(
+    isSlip,
+  );
   if (errors.some(isError) || !judgedTogether.has(object.kind)) return errors;
   const found = compile([object], compiling).diagnostics.get(keyOf(object)) ?? [];
   return found.filter((one) => isSlip(one) && !aboutReferences.has(one.code));

@@ -198,13 +198,13 @@ describe('nothing is judged', () => {
 describe('an Ingress', () => {
   const path = { path: '/', pathType: 'Prefix', backend: { service: { name: 'shop', port: { number: 80 } } } };
   const spec = { ingressClassName: 'ours', rules: [{ host: 'a.test', http: { paths: [path] } }] };
-  const annotations = { 'nginx.ingress.kubernetes.io/rewrite-target': '/' };
+  const annotations = { 'higress.io/rewrite-target': '/' };
 
   it('of ours is admitted, with warnings about annotations of others and Services that are not there', () => {
     const { errors, warnings } = ask({ object: objectOf('Ingress', spec, { annotations }) });
     expect(errors).toEqual([]);
     expect(warnings).toEqual([
-      expect.stringContaining('nginx.ingress.kubernetes.io/rewrite-target') as string,
+      expect.stringContaining('higress.io/rewrite-target') as string,
       expect.stringContaining('Service team/shop does not exist yet') as string,
     ]);
   });

@@ -147,7 +147,10 @@ function read(object: RawObject, content: Content, options: CompilerOptions): Kn
   const { spec, annotations, imported } = content;
   const ours = kind !== 'HTTPServer' || classNameOf(spec) === className;
   const { value, diagnostics } = ours
-    ? parseObject({ ...object, ...content }, { defaultCertificate: portMode === 'fleet' })
+    ? parseObject(
+        { ...object, ...content },
+        { defaultCertificate: portMode === 'fleet', nginx: options.ingress?.nginx },
+      )
     : nobodys;
   const source = { origin: { kind, namespace, name }, inputs: inputsOf(spec, annotations) };
   const stated = value?.kind === 'HTTPServer' ? statedBy(spec) : nothingStated;

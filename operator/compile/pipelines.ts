@@ -124,8 +124,7 @@ export const globalFilterStateCell: CellKind<GlobalFilterState> = {
   },
 };
 
-// A `backendPool` is defined as a pipeline with one filter of this kind. This is the only place in the operator that names a
-// filter kind.
+// A `backendPool` is defined as a pipeline with one filter of this kind.
 const poolFilter = { name: 'proxy', kind: 'Proxy' } as const;
 const generatedPrefix = 'GENERATED-';
 
@@ -194,13 +193,13 @@ export function servicePipeline(
   const whole = {
     spec: pipelineOf(entry),
     imported: true,
-    ...(service === undefined ? {} : { service }),
+    services: { [poolFilter.name]: service },
   };
   return { ...compilePipeline(read, { ...whole, key, title, source, path }), name: `pipeline/${key}` };
 }
 
 /** A placeholder, so that thousands of Services can share a spec. The real Service is passed separately. */
-const anyService = { name: 'any', port: 1 };
+export const anyService = { name: 'any', port: 1 };
 
 /** Name in logs and metrics. As in Easegress, names in namespace `default` have no prefix. */
 function titleOf(namespace: string, name: string): string {
@@ -214,20 +213,22 @@ interface PipelineInput {
   readonly title: string;
   readonly source: Source;
   readonly imported: boolean;
-  /** Overrides the Service of all pools. */
-  readonly service?: ServiceReference;
+  /** Another object that the pipeline is made from. */
+  readonly coSource?: Source;
+  /** The Services that `anyService` stands for, by name of the filter. */
+  readonly services?: Readonly<Record<string, ServiceReference | undefined>>;
   /** Path of the pipeline in its object. */
   readonly path: string;
 }
 
-function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
+export function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
   const { spec, source, path } = input;
   const object = source.origin;
   const filters: PipelineContent['filters'] = [];
   const units: CompiledUnit[] = [];
   const diagnostics: Diagnostic[] = [];
   const results = new Map<string, readonly string[] | null>();
-  const sources: [Source, ...Source[]] = [source];
+  const sources: [Source, ...Source[]] = input.coSource === undefined ? [source] : [source, input.coSource];
   let incomplete = false;
   spec.filters.forEach((entry, index) => {
     const place = { object, path: `${path}.filters[${index}]` };
@@ -266,7 +267,7 @@ function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
       sources: filter.from === null ? [source] : [source, filter.from],
       imported: filter.imported,
       place,
-      ...(input.service === undefined ? {} : { service: input.service }),
+      service: input.services?.[entry.name],
     });
     const asked = insideOf(read, filter, filter.from?.origin ?? object, place);
     diagnostics.push(...taken.diagnostics, ...missing, ...findings, ...asked.refused);

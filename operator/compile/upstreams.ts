@@ -68,7 +68,7 @@ export interface PooledFilter {
   /** Values from Secrets, ConfigMaps and files. */
   readonly values?: FilterValues | undefined;
   /** Overrides the Service of the pools, so that filters that differ in nothing else can share a spec. */
-  readonly service?: ServiceReference;
+  readonly service?: ServiceReference | undefined;
   /** `namespace/pipeline`, the prefix of the unit names. */
   readonly pipeline: string;
   readonly policies: readonly ResiliencePolicy[];
@@ -140,7 +140,7 @@ function upstreamOf(
     }
     return [{ ...address, ...reach, weight: server.weight ?? -1, keepHost: server.keepHost, tags: server.tags }];
   });
-  const wanted = filter.service ?? pool.service;
+  const wanted = pool.service === undefined ? undefined : (filter.service ?? pool.service);
   if (wanted !== undefined) {
     const service = serviceNamed(read, wanted, { object: place.object, path: `${place.path}.service`, from });
     if ('missing' in service) found.push(service.missing);

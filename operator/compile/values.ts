@@ -155,7 +155,7 @@ function entryNamed(
   const refused = refusal(read, origin, target, { object: place.object, path: `${at}.namespace` });
   if (refused !== null) return refused;
   const found = find(read, kind, target.namespace, name);
-  if (found === null) return missing('name', `does not exist${closes}; ${remedies[kind]}`);
+  if (found === null) return missing('name', `does not exist${closes}; ${missingRemedies[kind]}`);
   if (found.object === null) return missing('name', `cannot be read${closes}; correct it`);
   const base64 = valueIn(found.object, key);
   // Does not list the keys of the Secret: not everyone who may read pipelines may know them.
@@ -163,7 +163,7 @@ function entryNamed(
   return { base64, cell: `${keyOf(target)}/${key}` };
 }
 
-const remedies = {
+export const missingRemedies = {
   Secret: 'create it or correct the name',
   ConfigMap: 'create it or correct the name, or set `references.configMaps: true` in the values of the chart',
 };

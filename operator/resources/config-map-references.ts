@@ -1,6 +1,7 @@
 // Finds the ConfigMaps that filters of an object refer to, for the Kubernetes source, which fetches them. References have
 // the form `{valueFrom: {configMapKeyRef: {name, namespace?}}}`, in any field. compile checks whether they are allowed.
 
+import { objectsNamed } from '#operator/nginx/translate.ts';
 import type { RawObject } from './object.ts';
 
 const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter']);
@@ -8,7 +9,12 @@ const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter'
 const most = 1024;
 
 /** `namespace/name`, without duplicates. */
-export function configMapReferences({ kind, namespace, spec }: RawObject): readonly string[] {
+export function configMapReferences({ kind, namespace, spec, annotations }: RawObject): readonly string[] {
+  if (kind === 'Ingress') {
+    return [
+      ...new Set(objectsNamed(annotations, 'ConfigMap').map((one) => `${one.namespace ?? namespace}/${one.name}`)),
+    ];
+  }
   if (!kinds.has(kind)) return [];
   const found = new Set<string>();
   collect(spec, namespace, found);

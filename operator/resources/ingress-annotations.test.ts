@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ingressPrefix, isIssued, readableAnnotations, readIngressAnnotations } from './ingress-annotations.ts';
 
-const nginx = 'nginx.ingress.kubernetes.io/';
+const higress = 'higress.io/';
 
 function read(annotations: Readonly<Record<string, string>>): { closed: boolean; codes: string[] } {
   const { closed, findings } = readIngressAnnotations(annotations);
@@ -51,13 +51,13 @@ describe('annotations of ours', () => {
 
 describe('annotations of other controllers', () => {
   it.each([
-    'nginx.ingress.kubernetes.io/auth-url',
-    'nginx.ingress.kubernetes.io/auth-tls-secret',
-    'nginx.ingress.kubernetes.io/whitelist-source-range',
-    'nginx.ingress.kubernetes.io/denylist-source-range',
-    'nginx.ingress.kubernetes.io/limit-rps',
-    'nginx.ingress.kubernetes.io/enable-modsecurity',
-    'nginx.ingress.kubernetes.io/configuration-snippet',
+    'higress.io/auth-url',
+    'higress.io/auth-tls-secret',
+    'higress.io/whitelist-source-range',
+    'higress.io/denylist-source-range',
+    'higress.io/limit-rps',
+    'higress.io/enable-modsecurity',
+    'higress.io/configuration-snippet',
     'nginx.org/policies',
     'nginx.org/jwt-key',
     'appprotect.f5.com/app-protect-enable',
@@ -81,11 +81,11 @@ describe('annotations of other controllers', () => {
   });
 
   it.each([
-    [`${nginx}proxy-body-size`, '8m'],
-    [`${nginx}ssl-redirect`, 'false'],
-    [`${nginx}enable-modsecurity`, 'false'],
-    [`${nginx}enable-global-auth`, 'false'],
-    [`${nginx}whitelist-source-range`, '0.0.0.0/0,::/0'],
+    [`${higress}proxy-body-size`, '8m'],
+    [`${higress}ssl-redirect`, 'false'],
+    [`${higress}enable-modsecurity`, 'false'],
+    [`${higress}enable-global-auth`, 'false'],
+    [`${higress}whitelist-source-range`, '0.0.0.0/0,::/0'],
     ['traefik.ingress.kubernetes.io/router.entrypoints', 'web'],
     ['projectcontour.io/response-timeout', '1m'],
     ['haproxy.router.openshift.io/timeout', '1m'],
@@ -95,12 +95,12 @@ describe('annotations of other controllers', () => {
   });
 
   it.each([
-    [`${nginx}canary`, 'true', 'CanaryNotServed'],
-    [`${nginx}canary`, '1', 'CanaryNotServed'],
+    [`${higress}canary`, 'true', 'CanaryNotServed'],
+    [`${higress}canary`, '1', 'CanaryNotServed'],
     ['mse.ingress.kubernetes.io/canary', 'true', 'CanaryNotServed'],
     ['alb.ingress.kubernetes.io/canary', 'true', 'CanaryNotServed'],
-    [`${nginx}canary`, 'false', 'ForeignAnnotation'],
-    [`${nginx}canary-weight`, '100', 'ForeignAnnotation'],
+    [`${higress}canary`, 'false', 'ForeignAnnotation'],
+    [`${higress}canary-weight`, '100', 'ForeignAnnotation'],
     ['projectcontour.io/canary', 'true', 'ForeignAnnotation'],
   ])('%s: %s is told as %s', (name, value, code) => {
     const { canary, findings } = readIngressAnnotations({ [name]: value });
@@ -109,31 +109,31 @@ describe('annotations of other controllers', () => {
 
   it('are told in one finding that names who gives them a meaning', () => {
     const { findings } = readIngressAnnotations({
-      [`${nginx}limit-rps`]: '1',
-      [`${nginx}proxy-body-size`]: '1m',
+      [`${higress}limit-rps`]: '1',
+      [`${higress}proxy-body-size`]: '1m',
       'konghq.com/plugins': 'p',
     });
     expect(findings).toHaveLength(1);
-    expect(findings[0]?.message).toContain('konghq.com/plugins, nginx.ingress.kubernetes.io/limit-rps');
+    expect(findings[0]?.message).toContain('higress.io/limit-rps, konghq.com/plugins');
     const { findings: harmless } = readIngressAnnotations({
-      [`${nginx}proxy-body-size`]: '1m',
+      [`${higress}proxy-body-size`]: '1m',
       'konghq.com/tags': 't',
     });
     expect(harmless.map(({ message }) => message)).toEqual([expect.stringContaining('of Kong and ingress-nginx have')]);
   });
 
   it.each([
-    [`${nginx}whitelist-source-range`, '`ipFilter` of an HTTPServer'],
-    [`${nginx}limit-rps`, '`RateLimiter` in a Pipeline'],
-    [`${nginx}auth-url`, 'protect the Service itself, then'],
+    [`${higress}whitelist-source-range`, '`ipFilter` of an HTTPServer'],
+    [`${higress}limit-rps`, '`RateLimiter` in a Pipeline'],
+    [`${higress}auth-url`, 'protect the Service itself, then'],
   ])('%s: says what protects the paths today: %s', (name, remedy) => {
     const { findings } = readIngressAnnotations({ [name]: '10.0.0.0/8' });
     expect(findings.map(({ message }) => message)).toEqual([expect.stringContaining(remedy)]);
   });
 
   it.each([
-    [`${nginx}backend-protocol`, 'HTTPS', true],
-    [`${nginx}backend-protocol`, 'HTTP', false],
+    [`${higress}backend-protocol`, 'HTTPS', true],
+    [`${higress}backend-protocol`, 'HTTP', false],
     ['alb.ingress.kubernetes.io/backend-protocol-version', 'GRPC', true],
     ['haproxy.org/server-ssl', 'true', true],
     ['haproxy.org/server-ssl', 'false', false],
@@ -144,11 +144,11 @@ describe('annotations of other controllers', () => {
   });
 
   it.each([
-    [`${nginx}proxy-read-timeout`, '1800', 'proxy-timeout`, which is 60s by default,'],
+    [`${higress}proxy-read-timeout`, '1800', 'proxy-timeout`, which is 60s by default,'],
     ['haproxy.router.openshift.io/timeout', '5m', 'proxy-timeout`, which is 60s by default,'],
-    [`${nginx}rewrite-target`, '/$2', 'rewrite-target: /`'],
-    [`${nginx}rewrite-target`, '/v1/$1', 'rewrite-target: /v1`'],
-    [`${nginx}ssl-redirect`, 'false', 'ssl-redirect: "false"`'],
+    [`${higress}rewrite-target`, '/$2', 'rewrite-target: /`'],
+    [`${higress}rewrite-target`, '/v1/$1', 'rewrite-target: /v1`'],
+    [`${higress}ssl-redirect`, 'false', 'ssl-redirect: "false"`'],
   ])('%s: %s is told what takes its place, until that is stated: %s', (name, value, remedy) => {
     const told = `; use \`${ingressPrefix}${remedy} instead of ${name}`;
     const messageOf = (annotations: Record<string, string>): string =>
@@ -162,9 +162,9 @@ describe('annotations of other controllers', () => {
   });
 
   it.each([
-    [`${nginx}ssl-redirect`, 'true'],
-    [`${nginx}proxy-connect-timeout`, '30'],
-    [`${nginx}proxy-send-timeout`, '1800'],
+    [`${higress}ssl-redirect`, 'true'],
+    [`${higress}proxy-connect-timeout`, '30'],
+    [`${higress}proxy-send-timeout`, '1800'],
   ])('%s: %s needs nothing in its place', (name, value) => {
     const [found] = readIngressAnnotations({ [name]: value }).findings;
     expect(found?.message).toMatch(/; remove it, or set `\S+ignore-foreign: "true"`$/);
@@ -173,9 +173,9 @@ describe('annotations of other controllers', () => {
   it('of nobody that we know say nothing, and are no change of the Ingress', () => {
     const annotations = { 'example.com/issuer': 'x', 'kubectl.kubernetes.io/last-applied-configuration': '{}' };
     expect(read(annotations)).toEqual({ closed: false, codes: [] });
-    expect(readableAnnotations({ ...annotations, 'kubernetes.io/ingress.class': 'c', [`${nginx}x`]: '1' })).toEqual({
+    expect(readableAnnotations({ ...annotations, 'kubernetes.io/ingress.class': 'c', [`${higress}x`]: '1' })).toEqual({
       'kubernetes.io/ingress.class': 'c',
-      [`${nginx}x`]: '1',
+      [`${higress}x`]: '1',
     });
   });
 });

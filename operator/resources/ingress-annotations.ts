@@ -4,6 +4,8 @@
 import { balancingPolicies } from '#proxy/filters/schemas.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import type { Translation } from '#operator/nginx/translate.ts';
 import { closes, type Finding, isError } from './finding.ts';
 import { canaryAnnotation, foreignAnnotations, isForeign } from './foreign-annotations.ts';
 import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
@@ -46,6 +48,16 @@ export function readableAnnotations(annotations: Readonly<Record<string, string>
   );
 }
 
+const nothingIgnored: ReadonlySet<string> = new Set();
+
+/** The full names that `ignore` lists. Those of ingress-nginx may be written without their prefix. */
+export function ignoredAnnotations(annotations: Readonly<Record<string, string>>): ReadonlySet<string> {
+  const names = annotations[`${ingressPrefix}ignore`]?.split(/[\s,]+/);
+  return names === undefined
+    ? nothingIgnored
+    : new Set(names.map((name) => (name.includes('/') ? name : nginxPrefix + name)));
+}
+
 export interface AnnotationReading {
   readonly settings: IngressSettings;
   readonly closed: boolean;
@@ -63,7 +75,10 @@ type Verdict = { readonly settings: Partial<IngressSettings>; readonly but?: Com
 
 const inert: Verdict = { settings: {} };
 
-export function readIngressAnnotations(annotations: Readonly<Record<string, string>>): AnnotationReading {
+export function readIngressAnnotations(
+  annotations: Readonly<Record<string, string>>,
+  nginx: Translation | null = null,
+): AnnotationReading {
   let settings: IngressSettings = {
     rewriteTarget: '',
     loadBalance: 'roundRobin',
@@ -91,16 +106,17 @@ export function readIngressAnnotations(annotations: Readonly<Record<string, stri
     const message = `is \`headerHash\` without a header, so \`roundRobin\` is used; set \`${ingressPrefix}proxy-header-hash-key\``;
     findings.push({ code: 'PoolSettingIgnored', path: at(`${ingressPrefix}proxy-load-balance`), message });
   }
+  if (nginx !== null && nginx.route.canary !== null) return { settings, closed, canary: true, findings };
   const canary = canaryAnnotation(annotations);
   // Other annotations of a canary do not matter, because it is not served.
-  const foreign = canary === null ? foreignFinding(annotations) : canaryFinding(canary);
+  const foreign = canary === null ? foreignFinding(annotations, nginx) : canaryFinding(canary);
   if (foreign !== null) findings.push(foreign);
   return { settings, closed: closed || foreign?.code === 'ForeignProtection', canary: canary !== null, findings };
 }
 
 /** Also reported with `ignore-foreign`, which must not turn a canary into a normal Ingress. */
 function canaryFinding(annotation: string): Finding {
-  const message = `${annotation} makes this a canary Ingress, which is not supported yet: all requests go to the stable Ingress with the same hosts; to split them, use a Pipeline whose \`Proxy\` has a second pool with \`filter\``;
+  const message = `${annotation} makes this a canary Ingress, but is not applied: all requests go to the stable Ingress with the same hosts; to split them, use \`${nginxPrefix}canary\` without \`ignore-foreign\``;
   return { code: 'CanaryNotServed', path: at(annotation), message };
 }
 
@@ -114,6 +130,7 @@ const readers: Readonly<Record<string, (value: string) => Verdict>> = {
     return { settings, but: { code: 'LiteralPattern', why } };
   },
   'ssl-redirect': (value) => truth(value, (sslRedirect) => ({ settings: { sslRedirect } })),
+  ignore: () => inert,
   'ignore-foreign': (value) => truth(value, () => inert),
   'proxy-load-balance': (value) => {
     const loadBalance = balancingPolicies.find((policy) => policy === value);
@@ -165,17 +182,23 @@ function unknown(short: string, value: string): Verdict {
 /** Maximum number of names in a message. */
 const mostNamed = 8;
 
-function foreignFinding(annotations: Readonly<Record<string, string>>): Finding | null {
-  const { controllers, names, protecting } = foreignAnnotations(annotations);
+function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Translation | null): Finding | null {
+  // Annotations of other controllers had no effect under ingress-nginx either.
+  if (nginx?.isNginxClass === true) return null;
+  const ignored = ignoredAnnotations(annotations);
+  const others = Object.entries(annotations).filter(([name]) => !name.startsWith(nginxPrefix) && !ignored.has(name));
+  const { controllers, names, protecting } = foreignAnnotations(Object.fromEntries(others));
   const [first] = names;
   if (first === undefined || annotations[`${ingressPrefix}ignore-foreign`] === 'true') return null;
   const of = controllers.join(' and ');
   const [guard] = protecting;
+  // `ignore-foreign` would also switch off the annotations of ingress-nginx.
+  const ignore = nginx === null ? 'ignore-foreign: "true"' : `ignore: ${guard ?? first}`;
   if (guard !== undefined) {
-    const message = `${list(protecting)} ${protecting.length === 1 ? 'restricts' : 'restrict'} access under another controller, but not here${closes.paths}; ${protectionFor(guard)} \`${ingressPrefix}ignore-foreign: "true"\``;
+    const message = `${list(protecting)} ${protecting.length === 1 ? 'restricts' : 'restrict'} access under another controller, but not here${closes.paths}; ${protectionFor(guard)} \`${ingressPrefix}${ignore}\``;
     return { code: 'ForeignProtection', path: at(guard), message };
   }
-  const remove = `remove ${names.length === 1 ? 'it' : 'them'}, or set \`${ingressPrefix}ignore-foreign: "true"\``;
+  const remove = `remove ${names.length === 1 ? 'it' : 'them'}, or set \`${ingressPrefix}${ignore}\``;
   const remedies = [remove, ...counterpartsOf(names, annotations, ingressPrefix)].join('; ');
   const message = `${list(names)} of ${of} ${haveNoEffect(names)} here; ${remedies}`;
   return { code: 'ForeignAnnotation', path: at(first), message };

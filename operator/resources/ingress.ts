@@ -2,6 +2,7 @@
 // written. read-ingress.ts converts it to an IngressSpec path by path, so that an invalid path affects no other one.
 
 import { z } from 'zod';
+import type { Translation } from '#operator/nginx/translate.ts';
 import type { ResourceKind } from './kind.ts';
 import { ingressBounds } from './ingress-bounds.ts';
 import type { IngressSettings } from './ingress-annotations.ts';
@@ -64,6 +65,8 @@ export interface IngressPath {
   readonly index: number;
   readonly type: 'Exact' | 'Prefix';
   readonly path: string;
+  /** Its type is ImplementationSpecific. Only noted for ingress-nginx, where that is not the same as Prefix. */
+  readonly specific?: true;
   readonly backend: IngressBackend;
   /** An ACME challenge (RFC 8555 8.3), which is never redirected. */
   readonly challenge: boolean;
@@ -103,6 +106,10 @@ export interface IngressSpec {
   /** Replaces `rules` if the Ingress exceeds a limit. */
   readonly closedHosts: readonly ClosedHost[];
   readonly settings: IngressSettings;
+  /** Null without the class or annotations of ingress-nginx. */
+  readonly nginx: Translation | null;
+  /** Replaces `rules` in a canary of ingress-nginx; otherwise null. */
+  readonly canaryRules: readonly IngressRule[] | null;
   /** A setting that restricts access is invalid, or the Ingress exceeds a limit. All paths except challenges answer 503. */
   readonly closed: boolean;
 }

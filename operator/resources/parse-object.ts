@@ -2,6 +2,7 @@
 // on the object, so compile can call it.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { NginxOptions } from '#operator/nginx/options.ts';
 import { isError, toDiagnostics, type Finding } from './finding.ts';
 import { resourceKindsByName } from './index.ts';
 import type { ResourceKind } from './kind.ts';
@@ -25,6 +26,7 @@ export interface ParseResult {
 export interface Surroundings {
   /** Ports have a default certificate from the fleet, so servers do not need their own. */
   readonly defaultCertificate: boolean;
+  readonly nginx?: NginxOptions | undefined;
 }
 
 export function parseObject(raw: RawObject, around: Surroundings = { defaultCertificate: false }): ParseResult {
@@ -54,7 +56,7 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   Pipeline: (spec) => readBounded(spec, () => readPipeline(spec, ['spec'])),
   Filter: (spec) => readBounded(spec, () => readFilterObject(spec, ['spec'])),
   GlobalFilter: (spec) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
-  Ingress: (spec, annotations) => readIngress(spec, annotations),
+  Ingress: (spec, annotations, { nginx }) => readIngress(spec, annotations, nginx),
 };
 
 function readBounded(spec: unknown, read: () => Reading<unknown>): Reading<unknown> {

@@ -4,6 +4,8 @@
 import { addAll } from '#proxy/primitives/add-all.ts';
 import { decodeEscapes } from '#proxy/primitives/decoded-path.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
+import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
+import type { Translation } from '#operator/nginx/translate.ts';
 import { toIngressBackend } from './ingress-backend.ts';
 import { isError, type FieldPath, type Finding } from './finding.ts';
 import {
@@ -23,6 +25,7 @@ import {
   type IngressTls,
 } from './ingress.ts';
 import { patternInIngress } from './literal-pattern.ts';
+import { nginxFindings, readNginx, replacedFindings } from './nginx-annotations.ts';
 import { readFields } from './read-fields.ts';
 import type { Reading } from './read-pipeline.ts';
 
@@ -30,33 +33,46 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const challengePrefix = '/.well-known/acme-challenge/';
 
-export function readIngress(spec: unknown, annotations: Readonly<Record<string, string>>): Reading<IngressSpec> {
+export function readIngress(
+  spec: unknown,
+  annotations: Readonly<Record<string, string>>,
+  options: NginxOptions = noNginxClass,
+): Reading<IngressSpec> {
   const faults = ingressFaults(spec);
   const crowded = faults.length > 0 ? readClosed(mapping(spec)['rules']) : null;
   const readable = crowded === null ? spec : { ...mapping(spec), rules: [], tls: [] };
   const { cleaned, findings: found } = readFields(ingressSchema, readable, { at: ['spec'] });
   const fields = mapping(cleaned);
   const findings: Finding[] = [...faults, ...found];
-  const read: AnnotationReading = readIngressAnnotations(annotations);
+  const className = text(fields['ingressClassName']) || null;
+  const legacyClass = annotations[legacyClassAnnotation] ?? null;
+  const nginx = readNginx(annotations, className ?? legacyClass, options);
+  const read: AnnotationReading = readIngressAnnotations(annotations, nginx);
   addAll(findings, read.findings);
+  addAll(findings, replacedFindings(annotations));
+  if (nginx !== null) addAll(findings, nginxFindings(nginx));
   const stated = fields['defaultBackend'];
   const value: IngressSpec = {
-    className: text(fields['ingressClassName']) || null,
-    legacyClass: annotations[legacyClassAnnotation] ?? null,
+    className,
+    legacyClass,
     defaultBackend:
       stated === undefined
         ? (crowded?.anyHost ?? null)
         : toIngressBackend(stated, ['spec', 'defaultBackend'], findings),
     tls: list(fields['tls']).map((entry, index) => readTls(mapping(entry), index, findings)),
     issued: isIssued(annotations),
-    rules: list(fields['rules']).flatMap((rule, index) => readRule(mapping(rule), index, findings)),
+    rules: list(fields['rules']).flatMap((rule, index) => readRule(mapping(rule), { index, nginx }, findings)),
     closedHosts: crowded?.hosts ?? [],
     settings: read.settings,
-    closed: read.closed || crowded !== null,
+    nginx,
+    canaryRules: null,
+    closed: read.closed || nginx?.closed === true || crowded !== null,
   };
   if (value.rules.length === 0 && stated === undefined && !findings.some(isError)) {
     findings.push(wrong(['spec'], 'the Ingress has neither `rules` nor `defaultBackend`; set one of them'));
   }
+  if (nginx !== null && nginx.route.canary !== null)
+    return { value: { ...value, ...nothingClaimed, canaryRules: value.rules }, findings };
   return { value: read.canary ? { ...value, ...nothingClaimed } : value, findings };
 }
 
@@ -99,7 +115,12 @@ function readClosed(rules: unknown): Closed {
   return { hosts: Array.from(hosts, ([host, paths]) => ({ host, paths })), anyHost };
 }
 
-function readRule(rule: Fields, index: number, findings: Finding[]): IngressRule[] {
+interface Position {
+  readonly index: number;
+  readonly nginx: Translation | null;
+}
+
+function readRule(rule: Fields, { index, nginx }: Position, findings: Finding[]): IngressRule[] {
   const stated = rule['host'];
   const at = ['spec', 'rules', index];
   if (stated !== undefined && typeof stated !== 'string') return [];
@@ -113,7 +134,9 @@ function readRule(rule: Fields, index: number, findings: Finding[]): IngressRule
   const { http } = rule;
   const listed = mapping(http)['paths'];
   const paths = Array.isArray(listed)
-    ? listed.flatMap((path, i) => readPath(mapping(path), { index: i, at: [...at, 'http', 'paths', i] }, findings))
+    ? listed.flatMap((path, i) =>
+        readPath(mapping(path), { index: i, nginx, at: [...at, 'http', 'paths', i] }, findings),
+      )
     : http === undefined
       ? []
       : [everyPath(0)];
@@ -124,7 +147,7 @@ function readRule(rule: Fields, index: number, findings: Finding[]): IngressRule
 
 function readPath(
   fields: Fields,
-  { index, at }: { readonly index: number; readonly at: FieldPath },
+  { index, nginx, at }: Position & { readonly at: FieldPath },
   findings: Finding[],
 ): IngressPath[] {
   const { path: stated = '', pathType } = fields;
@@ -137,18 +160,27 @@ function readPath(
   if (fault !== null) {
     findings.push(wrong([...at, 'path'], `\`path\` is ${JSON.stringify(path.slice(0, 80))}; expected ${fault}`));
   }
-  if (path.endsWith('/*')) {
+  const isPattern =
+    nginx !== null && (nginx.route.usesRegexp || nginx.route.rewriteTarget !== '' || nginx.route.canary !== null);
+  if (path.endsWith('/*') && !isPattern) {
     const meant = path.slice(0, 80).replace(/\/\*$/, '') || '/';
     const message = `\`path\` is ${JSON.stringify(path.slice(0, 80))}, whose \`*\` only matches a literal star; use \`path: ${meant}\` with \`pathType: Prefix\``;
     findings.push({ code: 'LiteralStar', path: [...at, 'path'], message });
-  } else if (fault === null) {
+  } else if (fault === null && !isPattern) {
     findings.push(...patternInIngress(path, [...at, 'path']));
   }
   // No request can match a path without a leading slash, so it is ignored.
   if (!path.startsWith('/')) return [];
   const readable = fault === null && isPathType(pathType);
   const challenge = pathType !== 'Prefix' && path.startsWith(challengePrefix) && path !== challengePrefix;
-  return [{ index, type, path: unescaped(path), challenge, backend: readable ? backend : { kind: 'unreadable' } }];
+  const read: IngressPath = {
+    index,
+    type,
+    path: unescaped(path),
+    challenge,
+    backend: readable ? backend : { kind: 'unreadable' },
+  };
+  return [nginx !== null && pathType === 'ImplementationSpecific' ? { ...read, specific: true } : read];
 }
 
 /** Decodes a path like the router, for which `/%61` and `/a` are equal. */

@@ -3,6 +3,7 @@
 
 import { isElsewhere, type SourcedText, sourcesIn, type SourceUse } from '#proxy/primitives/sourced-text.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { objectsNamed } from '#operator/nginx/translate.ts';
 import { classNameOf } from './class-name.ts';
 import type { RawObject } from './object.ts';
 
@@ -10,14 +11,18 @@ import type { RawObject } from './object.ts';
 const most = 1024;
 
 /** `namespace/name`, without duplicates. Ignores HTTPServers of other classes than `className`. */
-export function secretReferences({ kind, namespace, spec }: RawObject, className?: string): readonly string[] {
+export function secretReferences(
+  { kind, namespace, spec, annotations }: RawObject,
+  className?: string,
+): readonly string[] {
   const names = new Set<string>();
   const add = (name: unknown, of: unknown): void => {
     if (typeof name !== 'string' || name === '' || names.size >= most) return;
     names.add(`${typeof of === 'string' && of !== '' ? of : namespace}/${name}`);
   };
   if (kind === 'Ingress') {
-    // An Ingress can only refer to Secrets in its own namespace.
+    for (const named of objectsNamed(annotations, 'Secret')) add(named.name, named.namespace);
+    // `tls` can only refer to Secrets in the same namespace.
     for (const entry of entries(spec['tls'])) add(entry['secretName'], namespace);
   } else if (kind === 'HTTPServer' && (className === undefined || classNameOf(spec) === className)) {
     for (const entry of entries(spec['certificateRefs'])) add(entry['name'], entry['namespace']);

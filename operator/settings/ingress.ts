@@ -5,6 +5,19 @@ import { flagOf, oneOf, readSettings } from '#proxy/process/flags.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
 
+const off = oneOf('true', 'false')
+  .transform((text) => text === 'true')
+  .prefault('false');
+
+function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    // The schema says what is expected.
+    return text;
+  }
+}
+
 export const ingressFields = {
   ingressPorts: z
     .string()
@@ -26,10 +39,20 @@ export const ingressFields = {
     .min(1)
     .prefault(ingressController)
     .describe('`spec.controller` of the IngressClasses to serve'),
-  externalNames: oneOf('true', 'false')
-    .transform((text) => text === 'true')
-    .prefault('false')
-    .describe('allow Services of type ExternalName as backends of Ingresses'),
+  externalNames: off.describe('allow Services of type ExternalName as backends of Ingresses'),
+  nginxClass: z
+    .string()
+    .max(253)
+    .default('')
+    .describe('also serve the Ingresses of this class of ingress-nginx, such as nginx'),
+  nginxClassless: off.describe('count Ingresses without a class as those of --nginx-class'),
+  nginxSnippets: off.describe('translate the snippet annotations of ingress-nginx'),
+  nginxConfig: z
+    .string()
+    .transform(jsonOf)
+    .pipe(z.record(z.string(), z.coerce.string(), 'a JSON object such as {"proxy-body-size":"8m"}'))
+    .prefault('{}')
+    .describe('options of the ConfigMap of ingress-nginx for --nginx-class, as a JSON object'),
   defaultCertificate: z
     .string()
     .regex(/^$|^[^/]+\/[^/]+$/, 'a namespace and a name such as default/tls')
@@ -57,6 +80,12 @@ export function ingressOptionsOf(
     classByName: !kubernetes || namespace.length > 0,
     classless: !kubernetes,
     externalNames,
+    nginx: {
+      className: settings.nginxClass,
+      classless: settings.nginxClassless,
+      snippets: settings.nginxSnippets,
+      config: settings.nginxConfig,
+    },
     namespaces: kubernetes ? namespace : [],
     defaultCertificate: defaultCertificate === '' ? null : defaultCertificate,
   };

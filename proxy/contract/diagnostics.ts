@@ -4,6 +4,7 @@
 
 import { poolDiagnostics } from './pool-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
+import { nginxDiagnostics } from './nginx-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
 import { valueDiagnostics } from './value-diagnostics.ts';
 import type { Origin } from './units.ts';
@@ -426,14 +427,7 @@ export const diagnosticCodes = {
     remedy:
       'Restrict access as the message says. Once the paths are protected, set `easegress.ingress.kubernetes.io/ignore-foreign: "true"`.',
   },
-  CanaryNotServed: {
-    severity: 'warning',
-    title: 'Canary Ingress serves nothing yet',
-    cause:
-      'An annotation of another ingress controller makes the Ingress a canary, which takes a share of the requests of the stable Ingress with the same hosts. This version does not split requests between Ingresses, so the stable one gets them all.',
-    remedy:
-      'To send a share of the requests to another Service, use an HTTPServer and a Pipeline whose `Proxy` has a second pool with `filter`. To have the Ingress served like any other, delete the annotation.',
-  },
+  ...nginxDiagnostics,
   UnknownAnnotation: {
     severity: 'warning',
     title: 'Unknown annotation',

@@ -101,6 +101,8 @@ const ownerContent = z.strictObject({
   rules: z.array(unitName),
   /** Its paths are challenges of a certificate authority (RFC 8555 8.3): asked before whoever has the host, else never. */
   challenges: z.literal(true).optional(),
+  /** Paths are compared without empty segments and dot segments, as in nginx. */
+  normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
   /** Live units; stated only on an https listener. */
   certificates: z.array(unitName).optional(),
   ipFilter: ipFilterContent.nullable(),
@@ -138,6 +140,8 @@ export const pathContent = z.strictObject({
   path: z.string(),
   pathPrefix: z.string(),
   pathRegexp: z.string(),
+  /** Where the longest path wins: the length that `pathRegexp` counts as. With 0 it comes after all other paths. */
+  pathLength: z.number().int().min(0).optional().meta({ since: 12, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   /** Empty = any. */
   methods: strings,

@@ -40,6 +40,7 @@ import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 
 export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
 export { balancingPolicies } from './load-balance-schema.ts';
+export type { Action, Condition, Step } from './rewriter/schema.ts';
 export { checkPool } from './pool-rules.ts';
 
 // A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.

@@ -60,6 +60,7 @@ export class Context implements RequestContext {
   /** Why the answer is not the upstream's; the last fail() counts. */
   failure: ProxyError | null = null;
   variables: object | null = null;
+  isLogged = true;
   tags: string[] | null = null;
   upstreamNotes: UpstreamNote[] | null = null;
   readonly traces: PipelineTrace[] = [];

@@ -79,6 +79,8 @@ export interface RequestContext {
   readonly data: Record<string, unknown>;
   /** Belongs to `proxy/variables`, which creates it on first use. */
   variables: object | null;
+  /** Whether the request gets a line in the access log. */
+  isLogged: boolean;
   readonly peer: Peer;
   /** Null unless a filter on the route `caches`. */
   readonly arrival: Arrival | null;

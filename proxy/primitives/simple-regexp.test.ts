@@ -1,6 +1,6 @@
-import fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { describe, expect, it } from 'vitest';
+import { fc } from '#test/support/property.ts';
 import { simpleRegexp } from './simple-regexp.ts';
 
 function re2(pattern: string): RE2JS | null {
@@ -44,6 +44,6 @@ describe('simple regular expressions', () => {
         expect(fast.exec(text)?.map((group: string | undefined) => group ?? '')).toEqual(expected);
       }
     });
-    fc.assert(property, { seed: 17, numRuns: 3000 });
+    fc.assert(property, { numRuns: 3000 });
   });
 });

@@ -15,7 +15,7 @@ export function createObserver(series: SeriesPages, log: LogWriter | null, forma
   return {
     done(record) {
       countAll(record, series);
-      if (log === null) return;
+      if (log === null || record.isLogged === false) return;
       const asJson = format === 'json' || (format === 'logged' && record.accessLogFormat === '');
       log.line(asJson ? formatJson(record) : formatText(record, record.accessLogFormat));
     },

@@ -51,6 +51,8 @@ export interface RequestRecord {
   bytesOut: number;
   traces: readonly PipelineTrace[];
   tags: readonly string[];
+  /** False if a filter has left the request out of the access log. */
+  isLogged?: boolean;
   upstreams: readonly UpstreamNote[];
 }
 

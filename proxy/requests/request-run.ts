@@ -336,6 +336,7 @@ export class RequestRun {
       bytesOut: outcome.bytesOut,
       traces: ctx?.traces ?? noTraces,
       tags: ctx?.tags ?? noTags,
+      isLogged: ctx?.isLogged ?? true,
       upstreams: ctx?.upstreamNotes ?? noNotes,
     };
     this.blame(record, outcome.error);

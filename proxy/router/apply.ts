@@ -4,6 +4,7 @@
 
 import type { Peer, RequestHead } from '#proxy/exchange/exchange.ts';
 import { renderTemplate } from './header-template.ts';
+import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
 import type { RouteMatch } from './route-match.ts';
 import type { CompiledPath } from './rule.ts';
@@ -58,7 +59,9 @@ function rewrittenByElements<T>({ rewriteTarget, prefix }: CompiledPath<T>, text
   const bare = prefix.endsWith('/') ? prefix.slice(0, -1) : prefix;
   if (text.length <= bare.length || !text.startsWith(`${bare}/`) || prefix === '') return escapePath(rewriteTarget);
   const above = rewriteTarget.endsWith('/') ? rewriteTarget.slice(0, -1) : rewriteTarget;
-  const rest = rawRest(rawPathOf(target), Buffer.byteLength(bare, 'utf8'));
+  // A path that was normalised no longer lines up with its bytes.
+  const raw = text === decodedPathOf(target) ? rawPathOf(target) : escapePath(text);
+  const rest = rawRest(raw, Buffer.byteLength(bare, 'utf8'));
   return above === '' ? rest : escapePath(above) + rest;
 }
 

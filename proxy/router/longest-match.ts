@@ -36,6 +36,11 @@ export function placesOf({ exact, prefix }: Placeable): readonly PathPlace[] {
   return places;
 }
 
-function orderOf(text: string, kind: number): number {
+/** A regular expression ranks like a prefix of the length that it states. */
+export function regexpOrder(length: number): number {
+  return length === 0 ? orderOf('', ranks.none) + 1 : orderOf({ length }, ranks.prefix);
+}
+
+function orderOf(text: { readonly length: number }, kind: number): number {
   return Math.max(0, longest - text.length) * 4 + kind;
 }

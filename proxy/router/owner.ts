@@ -13,6 +13,7 @@ import type { OwnerContent } from '#proxy/contract/units.ts';
 import { SharedValues } from '#proxy/primitives/shared-texts.ts';
 import { beginEffort } from '#proxy/primitives/regexp.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
+import { normalPath } from '#proxy/primitives/normal-path.ts';
 import { type CompiledHost, hostOf } from './host.ts';
 import { type IpFilter, compileIpFilter } from './ip-filter.ts';
 import { RuleGroups } from './rule-groups.ts';
@@ -87,6 +88,11 @@ export class OwnerRouter<T = unknown> {
     out.rewrite = null;
     out.clientMaxBodySize = this.clientMaxBodySize;
     out.text = decodedPathOf(head.target);
+    if (this.content.normalizesPaths === true) {
+      const normal = normalPath(out.text);
+      if (normal === null) return 'BadRequest';
+      out.text = normal;
+    }
     if (this.ipFilter !== null && !this.ipFilter.allows(realIp)) return 'IpDenied';
     const host = hostOf(head.authority);
     if (host === null) return 'NoRoute';

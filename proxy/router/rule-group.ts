@@ -9,7 +9,7 @@ import { type TrieNode, addToTrie, byOrder, createTrie, entryOf, removeFromTrie 
 import { type CompiledPath, type CompiledRule, type PatternPath, isPlain } from './rule.ts';
 import type { PatternTree } from './pattern-tree.ts';
 import type { Search } from './search.ts';
-import { placesOf } from './longest-match.ts';
+import { placesOf, regexpOrder } from './longest-match.ts';
 
 interface Candidate<T> {
   /** Sorts by rule, then by path. Smaller is earlier. */
@@ -46,6 +46,8 @@ export class RuleGroup<T> {
   private expressions: TrieNode<Candidate<T>> | null = null;
   /** Rules that filter addresses, by index. */
   private filtering: Map<number, CompiledRule<T>> | null = null;
+  /** Regular expressions where the longest path wins, best first. Several can have the same order number. */
+  private ranked: Candidate<T>[] | null = null;
   private count = 0;
 
   constructor(hosts: readonly CompiledHost[], hostsKey: string, semantics: OwnerContent['semantics']) {
@@ -73,7 +75,9 @@ export class RuleGroup<T> {
     this.count--;
     this.filtering?.delete(index);
     if (this.semantics === 'longest') {
+      this.ranked &&= this.ranked.filter((candidate) => candidate.rule !== rule);
       for (const path of rule.paths) {
+        if (path.regexp !== null) continue;
         for (const { text, inside, order } of placesOf(path)) {
           if (inside) drop(this.prefixes, text, order);
           else this.removeExact(text, order);
@@ -103,6 +107,7 @@ export class RuleGroup<T> {
     }
     if (this.prefixes !== null) scanTrie(this.prefixes, search);
     if (this.expressions !== null) scanTrie(this.expressions, search);
+    if (this.ranked !== null) for (const candidate of this.ranked) if (tryCandidate(candidate, search)) return;
   }
 
   /** Called if nothing matched. A rule that denies the address counts even if none of its paths match. */
@@ -121,6 +126,12 @@ export class RuleGroup<T> {
   }
 
   private addElements(rule: CompiledRule<T>, path: CompiledPath<T>): void {
+    if (path.regexp !== null) {
+      const candidate = { ...candidateOf(regexpOrder(path.regexpLength), rule, path, null), byRegexp: true };
+      const ranked = (this.ranked ??= []);
+      ranked.splice(ranked.findLastIndex((other) => !ranksBefore(candidate, other)) + 1, 0, candidate);
+      return;
+    }
     for (const { text, inside, order } of placesOf(path)) {
       const candidate = candidateOf(order, rule, path, null);
       if (inside) addToTrie((this.prefixes ??= createTrie()), text, candidate);
@@ -195,6 +206,13 @@ function tryCandidate<T>(candidate: Candidate<T>, search: Search<T>): boolean {
   if (!candidate.free && (!search.admits(rule) || !search.accepts(path))) return false;
   search.take(candidate.order, rule, path, candidate.pattern);
   return true;
+}
+
+/** Expressions of equal length are tried in reverse alphabetical order, as in ingress-nginx. */
+function ranksBefore<T>(a: Candidate<T>, b: Candidate<T>): boolean {
+  if (a.order !== b.order) return a.order < b.order;
+  const [first = '', second = ''] = [a.path?.regexp?.pattern, b.path?.regexp?.pattern];
+  return first === second ? a.rule.name < b.rule.name : first > second;
 }
 
 function candidateOf<T>(

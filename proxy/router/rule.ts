@@ -23,6 +23,8 @@ export interface CompiledPath<T = unknown> {
   readonly regexp: Regexp | null;
   /** Literal prefix of every match of `regexp`; empty if there is none. */
   readonly regexpLiteral: string;
+  /** The length that `regexp` counts as where the longest path wins. */
+  readonly regexpLength: number;
   readonly methods: readonly string[];
   readonly headers: Conditions | null;
   readonly queries: Conditions | null;
@@ -170,6 +172,7 @@ function compilePath<T>(
     prefixBytes: Buffer.byteLength(pathPrefix, 'utf8'),
     regexp: pathRegexp === '' ? null : buildAt(unit, `${at}.pathRegexp`, () => compile(pathRegexp)),
     regexpLiteral: anchoredLiteral(pathRegexp),
+    regexpLength: content.pathLength ?? 0,
     methods: content.methods,
     headers: compileConditions(unit, `${at}.headers`, headers, content.matchAllHeader),
     queries: compileConditions(unit, `${at}.queries`, content.queries, content.matchAllQuery),

@@ -7,7 +7,7 @@ import { forPath, forQuery, forUrl, toBytes } from './bytes.ts';
 const variable = /\$(?:\$|([1-9]|[a-z_]\w*)|\{([^{}\s]+)\})/gi;
 
 /** A few assignments such as `$a$a` would otherwise fill the memory. */
-export const longestValue = 256 * 1024;
+const longestValue = 256 * 1024;
 
 type Part = string | { readonly name: string };
 

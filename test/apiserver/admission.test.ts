@@ -169,10 +169,10 @@ describe('the admission webhook, asked by an API server', () => {
   it('never refuses an Ingress, and tells annotations of other controllers', async () => {
     const path = { path: '/', pathType: 'Prefix', backend: { service: { name: 'shop', port: { number: 80 } } } };
     const rules = [{ host: 'a.test', http: { paths: [path] } }];
-    const annotations = { 'nginx.ingress.kubernetes.io/auth-url': 'https://auth.test' };
+    const annotations = { 'higress.io/auth-url': 'https://auth.test' };
     const ours = await create('Ingress', 'ours', { ingressClassName: 'easegress', rules }, { annotations });
     expect(ours.status).toBe(201);
-    expect(ours.warnings.join('\n')).toContain('nginx.ingress.kubernetes.io/auth-url');
+    expect(ours.warnings.join('\n')).toContain('higress.io/auth-url');
     const theirs = await create('Ingress', 'theirs', { ingressClassName: 'nginx', rules }, { annotations });
     expect([theirs.status, theirs.warnings]).toEqual([201, []]);
   });

@@ -92,7 +92,7 @@ async function objectsIn(fleet: ClusterFleet, watched: TestNamespace, className:
   await watched.put('HTTPServer', 'web', { port: fleet.port, rules });
   await applyService(watched);
   await applyEndpoints(watched, ['10.77.255.1']);
-  const annotations = { 'nginx.ingress.kubernetes.io/proxy-buffering': 'on' };
+  const annotations = { 'higress.io/proxy-buffering': 'on' };
   await applyIngress(watched, { className, annotations });
   const service = `${release}-proxy`;
   const spec = { type: 'LoadBalancer', ports: [{ port: 80 }] };

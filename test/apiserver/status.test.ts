@@ -278,8 +278,8 @@ describe('Events on an API server', () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     await shopIn(gateway);
-    const foreign = { 'nginx.ingress.kubernetes.io/proxy-body-size': '1m' };
-    const guarded = { 'nginx.ingress.kubernetes.io/auth-url': 'http://auth.test/' };
+    const foreign = { 'higress.io/proxy-body-size': '1m' };
+    const guarded = { 'higress.io/auth-url': 'http://auth.test/' };
     await applyIngress(namespace, { annotations: foreign });
     await applyIngress(namespace, { name: 'guarded', annotations: guarded });
     await applyIngress(namespace, { name: 'theirs', className: 'other', annotations: foreign });

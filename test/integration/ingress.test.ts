@@ -55,7 +55,7 @@ beforeAll(async () => {
           ingress(
             'guarded',
             { rules: [hostRule('guarded', { '/': 'prefix' })] },
-            { annotations: { 'nginx.ingress.kubernetes.io/whitelist-source-range': '10.0.0.0/8' } },
+            { annotations: { 'higress.io/whitelist-source-range': '10.0.0.0/8' } },
           ),
         ),
         'tls.yaml': manifest(
@@ -152,7 +152,7 @@ describe('an Ingress', () => {
       'ServiceNotFound spec.rules[8].http.paths[0].backend.service.name',
     ]);
     expect(world.findings('Ingress guarded')).toEqual([
-      'ForeignProtection metadata.annotations["nginx.ingress.kubernetes.io/whitelist-source-range"]',
+      'ForeignProtection metadata.annotations["higress.io/whitelist-source-range"]',
     ]);
     expect(world.condition('Ingress any', 'Programmed').status).toBe('True');
   });

@@ -29,7 +29,7 @@ filters:
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
-metadata: { name: shop, annotations: { nginx.ingress.kubernetes.io/rewrite-target: / } }
+metadata: { name: shop, annotations: { higress.io/rewrite-target: / } }
 spec:
   rules:
     - host: shop.test

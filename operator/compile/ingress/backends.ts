@@ -3,6 +3,7 @@
 // and the path answers 503.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Origin } from '#proxy/contract/units.ts';
 import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
 import { externalTarget } from './external-name.ts';
@@ -20,35 +21,29 @@ interface ServedBackend {
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** `path`: path of the backend in the object. */
+/** `path`: path of the backend in the object. `keys`: those of all pipelines of the Ingress. */
 export function ingressBackend(
   read: Reader,
   ingress: Parsed<'Ingress'>,
   backend: IngressBackend,
-  path: string,
+  { path, keys }: { readonly path: string; readonly keys: Set<string> },
 ): ServedBackend {
-  const closed: ServedBackend = { pipeline: null, units: [], diagnostics: [] };
   const { origin } = ingress.source;
   const spec = ingress.object?.spec;
-  if (spec === undefined || backend.kind === 'unreadable') return closed;
-  if (backend.kind === 'resource') {
-    const message = `the backend is ${backend.title}, but only Services are supported; use a Service`;
-    return {
-      ...closed,
-      diagnostics: [diagnostic('ResourceBackendNotSupported', origin, `${path}.resource`, message)],
-    };
-  }
+  const pool = backendTarget(read, origin, backend, path);
+  if ('refused' in pool) return { pipeline: null, units: [], diagnostics: pool.refused };
+  if (spec === undefined || backend.kind !== 'service') return { pipeline: null, units: [], diagnostics: [] };
   const { name, port } = backend;
   const place = { object: origin, path: `${path}.service` };
-  const service = find(read, 'Service', origin.namespace, name)?.object?.spec;
-  const pool = poolOf(read, service, { name, port, place });
-  if ('missing' in pool) return { ...closed, diagnostics: [pool.missing] };
+  let key = `Ingress/${origin.namespace}/${origin.name}/${name}/${port}`;
+  if (keys.has(key)) key += '/plain';
+  keys.add(key);
   const made = servicePipeline(
     read,
     { ...pool, fields: withSettings(pool.fields, spec) },
     {
       source: ingress.source,
-      key: `Ingress/${origin.namespace}/${origin.name}/${name}/${port}`,
+      key,
       title: `${origin.namespace}/${name}:${port}`,
       path: place.path,
     },
@@ -69,8 +64,25 @@ export function ingressBackend(
 export const defaultTimeout = '60s';
 
 /** Target of a pool: a Service, or servers in its fields. */
-type Target = { readonly fields: Fields; readonly service?: ServiceReference };
+export type Target = { readonly fields: Fields; readonly service?: ServiceReference };
 type Fields = Readonly<Record<string, unknown>>;
+
+export function backendTarget(
+  read: Reader,
+  origin: Origin,
+  backend: IngressBackend,
+  path: string,
+): Target | { readonly refused: readonly Diagnostic[] } {
+  if (backend.kind === 'unreadable') return { refused: [] };
+  if (backend.kind === 'resource') {
+    const message = `the backend is ${backend.title}, but only Services are supported; use a Service`;
+    return { refused: [diagnostic('ResourceBackendNotSupported', origin, `${path}.resource`, message)] };
+  }
+  const { name, port } = backend;
+  const service = find(read, 'Service', origin.namespace, name)?.object?.spec;
+  const pool = poolOf(read, service, { name, port, place: { object: origin, path: `${path}.service` } });
+  return 'missing' in pool ? { refused: [pool.missing] } : pool;
+}
 
 function poolOf(
   read: Reader,
@@ -92,7 +104,7 @@ function poolOf(
   return { fields: calls ? {} : { timeout: defaultTimeout }, service: { name, port } };
 }
 
-function withSettings(fields: Fields, { settings }: IngressSpec): Fields {
+export function withSettings(fields: Fields, { settings }: IngressSpec): Fields {
   const { loadBalance: policy, headerHashKey, serverMaxBodySize, timeout } = settings;
   const loadBalance = headerHashKey === undefined ? { policy } : { policy, headerHashKey };
   return { ...fields, loadBalance, ...(timeout === '' ? {} : { timeout }), serverMaxBodySize };

@@ -7,6 +7,7 @@ import type { IngressPath, IngressRule, IngressSpec } from '#operator/resources/
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '../graph.ts';
 import type { Group } from '../group.ts';
+import { type NginxClaim, nginxClaim } from './nginx-claims.ts';
 import { certifiedHosts, coveredByTls } from './tls-hosts.ts';
 
 /** The key for rules without a host. */
@@ -35,6 +36,15 @@ export interface IngressHostClaim {
   readonly secrets: readonly string[];
   /** The Ingress exceeds a limit, so it has no rule for the host. */
   readonly closed: boolean;
+  /** Redirect even if the host has no TLS, because a load balancer ends it. */
+  readonly forcesRedirect?: boolean;
+  readonly nginx?: NginxClaim;
+}
+
+export interface CanaryClaim {
+  readonly ingress: string;
+  /** Keys of its paths. */
+  readonly places: readonly string[];
 }
 
 export interface TlsHostClaim {
@@ -69,6 +79,8 @@ export const ingressHostClaims = claims<IngressHostClaim>('ingress-host-claims')
  * (closed.ts).
  */
 export const closedHostClaims = claims<IngressHostClaim>('closed-host-claims');
+/** Key: the host. */
+export const canaryClaims = claims<CanaryClaim>('canary-claims');
 /** Key: a host of a TLS entry. */
 export const tlsHostClaims = claims<TlsHostClaim>('tls-host-claims');
 /** Key: `namespace/name` of the Secret. */
@@ -89,7 +101,13 @@ export function challengedHost(key: string): string | null {
   return space === -1 ? null : key.slice(0, space);
 }
 
-export type IngressClaimValue = IngressHostClaim | TlsHostClaim | SecretUse | ServedClaim | DefaultClassClaim;
+export type IngressClaimValue =
+  | IngressHostClaim
+  | CanaryClaim
+  | TlsHostClaim
+  | SecretUse
+  | ServedClaim
+  | DefaultClassClaim;
 
 export interface IngressClaim<T extends IngressClaimValue = IngressClaimValue> {
   readonly kind: InputKind<Group<T> | null>;
@@ -139,6 +157,7 @@ export function hostsOfIngress(spec: IngressSpec): ReadonlyMap<string, HostPaths
 export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
   const { spec, namespace, name, createdAt } = object;
   const ingress = `${namespace}/${name}`;
+  const { nginx } = spec;
   const member = `${createdAt} ${ingress}`;
   const made: IngressClaim[] = [];
   const add = <T extends IngressClaimValue>(claim: IngressClaim<T>): void => {
@@ -159,14 +178,27 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
       ingress,
       fallback: spec.defaultBackend !== null,
       tls: host !== anyHost && coveredByTls(spec, host),
-      redirect: spec.settings.sslRedirect && !spec.closed,
+      redirect: spec.settings.sslRedirect && nginx?.route.httpsRedirect !== false && !spec.closed,
       secrets: carried.get(host) ?? nothing,
       closed: false,
     };
-    if (claimed) add({ kind: ingressHostClaims, key: host, member, value: { ...value, places: placesOf(paths) } });
+    const foreign =
+      nginx === null
+        ? {}
+        : { nginx: nginxClaim(nginx, host, paths), forcesRedirect: nginx.route.httpsRedirect === 'always' };
+    if (claimed)
+      add({ kind: ingressHostClaims, key: host, member, value: { ...value, ...foreign, places: placesOf(paths) } });
     if (challenges.length === 0) continue;
     const only = { ...value, fallback: false, redirect: false, secrets: [], places: placesOf(challenges) };
     add({ kind: ingressHostClaims, key: challengeKey(host), member, value: only });
+  }
+  for (const [host, rules] of Map.groupBy(spec.canaryRules ?? [], (rule) => rule.host || anyHost)) {
+    add({
+      kind: canaryClaims,
+      key: host,
+      member,
+      value: { ingress, places: rules.flatMap(({ paths }) => paths.map(placeKey)) },
+    });
   }
   for (const { host, paths } of spec.closedHosts) {
     const places = paths.map(placeKey).map((key) => ({ at: key, key }));
@@ -204,7 +236,7 @@ export function classClaims({ annotations, name, createdAt }: TypedObject<'Ingre
 const nothing: readonly string[] = [];
 const closedClaim = { tls: false, redirect: false, secrets: nothing, closed: true };
 
-function placeKey({ type, path }: Pick<IngressPath, 'type' | 'path'>): string {
+export function placeKey({ type, path }: Pick<IngressPath, 'type' | 'path'>): string {
   return `${type} ${path}`;
 }
 

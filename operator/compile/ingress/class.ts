@@ -31,7 +31,9 @@ export const servedCell: CellKind<ServedState> = {
   },
 };
 
-function stateOf(read: Reader, { className, legacyClass }: IngressSpec, origin: Origin): ServedState {
+function stateOf(read: Reader, { className, legacyClass, nginx }: IngressSpec, origin: Origin): ServedState {
+  // Whether or not its IngressClass exists: uninstalling ingress-nginx deletes it.
+  if (nginx?.isNginxClass === true) return ours;
   const options = read.get(ingressOptions, '');
   if (className !== null) {
     const state = byName(read, className, { origin, path: 'spec.ingressClassName' });

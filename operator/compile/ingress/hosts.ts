@@ -3,7 +3,7 @@
 // Ingress.
 
 import { openPath } from '#proxy/contract/open-path.ts';
-import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
+import type { HostMatch, OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { certificateCell, secretUseCell } from './tls.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
@@ -11,6 +11,7 @@ import type { CellKind, Reader } from '../graph.ts';
 import { challengedNamespace } from './challenges.ts';
 import { challengedHost, hostMatches, type IngressHostClaim } from './claims.ts';
 import { ingressPortCell } from './listeners.ts';
+import { type NginxShare, nginxShares } from './nginx-host.ts';
 import { ingressOrigin, oldestOf, servedMembers } from './order.ts';
 import type { CompiledUnit } from '../result.ts';
 import { isStrict, mayAnswerFor } from '../tenancy/hosts.ts';
@@ -25,6 +26,8 @@ export interface HostMember {
   readonly fallbackLost: string | null;
   /** Paths that answer 503. Null if the Ingress has its own rule. */
   readonly closed: ClosedShare | null;
+  /** Absent if no Ingress of the host has to do with ingress-nginx. */
+  readonly nginx: NginxShare | undefined;
 }
 
 /** Maximum numbers of Ingresses and certificates of a host, because its owner unit has a size limit. */
@@ -37,7 +40,7 @@ interface HostTable {
 }
 
 /** Key: as for the claims. */
-const hostTableCell: CellKind<HostTable> = {
+export const hostTableCell: CellKind<HostTable> = {
   name: 'ingress-host-table',
   level: 6,
   same: sameValue,
@@ -50,7 +53,8 @@ const hostTableCell: CellKind<HostTable> = {
     const redirected = secured.has(namespaceOf(served[0]));
     const taken = new Map<string, string>();
     let fallback: string | null = null;
-    const members = served.map((claim): HostMember => {
+    const shares = nginxShares(read, key, served);
+    const members = served.map((claim, index): HostMember => {
       const lost: Record<string, string> = {};
       for (const { at, key: path } of claim.places) {
         const by = taken.get(path);
@@ -60,9 +64,10 @@ const hostTableCell: CellKind<HostTable> = {
       const fallbackLost = claim.fallback ? fallback : null;
       if (claim.fallback) fallback ??= claim.ingress;
       const { ingress, secrets } = claim;
-      const redirect = claim.redirect && (redirected || secured.has(namespaceOf(claim)));
+      const redirect =
+        claim.redirect && (redirected || claim.forcesRedirect === true || secured.has(namespaceOf(claim)));
       const closed = claim.closed ? closedShare(claim, lost, claim.fallback && fallbackLost === null) : null;
-      return { ingress, redirect, secrets, lost, fallbackLost, closed };
+      return { ingress, redirect, secrets, lost, fallbackLost, closed, nginx: shares[index] };
     });
     return { members };
   },
@@ -153,6 +158,7 @@ export const ingressOwnerCell: CellKind<Output> = {
       const listener = read.get(ingressPortCell, port);
       if (listener === null) return [];
       const content = ownerContent(listener, precedence, port === 'http' ? redirecting : rules);
+      if (members[0]?.nginx !== undefined) content.normalizesPaths = true;
       if (challenged !== null) content.challenges = true;
       else if (port === 'https') content.certificates = certificates;
       const name = `owner/Ingress/${port}/${host}${challenged === null ? '' : '/challenges'}`;
@@ -199,10 +205,16 @@ function closedShare({ places }: IngressHostClaim, lost: HostMember['lost'], fal
   return fallback ? [...paths, { path: '', pathPrefix: '' }] : paths;
 }
 
-function closedRule({ ingress, closed }: HostMember, host: string): CompiledUnit[] {
+/** All rules of a host have the same names, so that an alias leads past no path of any Ingress. */
+export function namesOf(host: string, { nginx }: HostMember): HostMatch[] {
+  return [host, ...(nginx?.aliases ?? [])].flatMap(hostMatches);
+}
+
+function closedRule(member: HostMember, host: string): CompiledUnit[] {
+  const { ingress, closed } = member;
   if (closed === null) return [];
   const paths = closed.map((path): PathContent => ({ ...openPath, ...path, pipeline: null }));
-  const content: RuleContent = { hosts: hostMatches(host), ipFilter: null, paths };
+  const content: RuleContent = { hosts: namesOf(host, member), ipFilter: null, paths };
   return [emit('rule', ruleName(ingress, host), content, [sourceOf(ingress)])];
 }
 

@@ -13,8 +13,20 @@ import { serverBefore } from '../hosts.ts';
 import { ingressBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, hostsOfIngress, type HostPath } from './claims.ts';
 import { servedCell } from './class.ts';
-import { challengeName, hostShareCell, type HostMember, mostMembers, redirectName, ruleName } from './hosts.ts';
+import {
+  challengeName,
+  hostShareCell,
+  type HostMember,
+  mostMembers,
+  namesOf,
+  redirectName,
+  ruleName,
+} from './hosts.ts';
 import { ingressPortCell } from './listeners.ts';
+import { canaryFindings } from './nginx-canary.ts';
+import { isAffected } from './nginx-host.ts';
+import { plainMatch } from './nginx-paths.ts';
+import { NginxRoutes } from './nginx-routes.ts';
 import { ingressOptions } from './options.ts';
 import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
 import { lostHosts, secretFindings } from './tls.ts';
@@ -32,6 +44,13 @@ export const ingressCell: CellKind<Output> = {
     if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
     const { served, diagnostics } = read.get(servedCell, key);
     if (!served) return { units: [], diagnostics };
+    const { canaryRules } = parsed.object.spec;
+    if (canaryRules !== null) {
+      return {
+        units: [],
+        diagnostics: [...parsed.diagnostics, ...diagnostics, ...canaryFindings(read, parsed, canaryRules)],
+      };
+    }
     return compileIngress(read, parsed, parsed.object.spec, diagnostics);
   },
 };
@@ -45,10 +64,12 @@ function compileIngress(
   const { source } = parsed;
   const { namespace, name } = source.origin;
   const ingress = `${namespace}/${name}`;
-  const backends = createBackends(read, parsed);
+  const keys = new Set<string>();
+  const backends = createBackends(read, parsed, keys);
+  let nginx: NginxRoutes | null = null;
   const diagnostics = [...parsed.diagnostics, ...found];
   const rules: CompiledUnit[] = [];
-  const fallback = fallbackOf(spec, backends);
+  const fallback = spec.nginx === null ? fallbackOf(spec, backends) : null;
   const winners = new Set<string>();
   let served = 0;
   for (const [host, { paths, challenges, claimed }] of hostsOfIngress(spec)) {
@@ -62,11 +83,22 @@ function compileIngress(
     if (claimed && share === null) diagnostics.push(notShared(read, parsed, host) ?? crowdedOut(parsed, host));
     if (!claimed || share === null) continue;
     const kept = paths.filter(({ at }) => share.lost[at] === undefined);
-    const contents = kept.map((place) => pathContent(spec, place, backends));
-    if (fallback !== null && share.fallbackLost === null) contents.push(fallback);
+    let contents: PathContent[];
+    if (share.nginx !== undefined && (spec.nginx !== null || isAffected(share.nginx))) {
+      nginx ??= new NginxRoutes(read, parsed, spec, keys);
+      contents = nginx.contents({
+        host,
+        share: share.nginx,
+        paths: kept,
+        fallback: spec.defaultBackend !== null && share.fallbackLost === null,
+      });
+    } else {
+      contents = kept.map((place) => pathContent(spec, place, backends));
+      if (fallback !== null && share.fallbackLost === null) contents.push(fallback);
+    }
     served += contents.length;
     for (const winner of [...Object.values(share.lost), share.fallbackLost]) if (winner !== null) winners.add(winner);
-    const content: RuleContent = { hosts: hostMatches(host), ipFilter: null, paths: contents };
+    const content: RuleContent = { hosts: namesOf(host, share), ipFilter: null, paths: contents };
     rules.push(emit('rule', ruleName(ingress, host), content, [source]));
     if (share.redirect) {
       const { publicHttps: port } = read.get(ingressOptions, '');
@@ -77,6 +109,10 @@ function compileIngress(
   }
   if (served === 0 && winners.size > 0) diagnostics.push(allTaken(parsed, [...winners]));
   diagnostics.push(...portFindings(read, parsed, spec), ...tlsFindings(read, parsed, spec), ...backends.diagnostics);
+  if (nginx !== null) {
+    rules.push(...nginx.pipelines.units);
+    diagnostics.push(...nginx.diagnostics, ...nginx.pipelines.diagnostics);
+  }
   return { units: [...rules, ...closedOwners(read, parsed), ...backends.units], diagnostics };
 }
 
@@ -147,7 +183,7 @@ interface Backends {
 }
 
 /** Paths with the same Service port share a pipeline. */
-function createBackends(read: Reader, parsed: Parsed<'Ingress'>): Backends {
+function createBackends(read: Reader, parsed: Parsed<'Ingress'>, keys: Set<string>): Backends {
   const known = new Map<string, string | null>();
   const units: CompiledUnit[] = [];
   const diagnostics: Diagnostic[] = [];
@@ -158,7 +194,7 @@ function createBackends(read: Reader, parsed: Parsed<'Ingress'>): Backends {
       const id = backend.kind === 'service' ? `${backend.name} ${typeof backend.port} ${backend.port}` : '';
       const found = known.get(id);
       if (found !== undefined && found !== null) return found;
-      const made = ingressBackend(read, parsed, backend, path);
+      const made = ingressBackend(read, parsed, backend, { path, keys });
       if (id !== '') known.set(id, made.pipeline);
       units.push(...made.units);
       for (const each of made.diagnostics) {
@@ -174,8 +210,12 @@ function createBackends(read: Reader, parsed: Parsed<'Ingress'>): Backends {
 function pathContent(spec: IngressSpec, { rule, path }: HostPath, backends: Backends): PathContent {
   const at = `spec.rules[${rule.index}].http.paths[${path.index}].backend`;
   const pipeline = spec.closed && !path.challenge ? null : backends.pipelineOf(path.backend, at);
-  const place = path.type === 'Exact' ? { path: path.path } : { pathPrefix: path.path };
-  return { ...openPath, pipeline, ...place, rewriteTarget: path.challenge ? '' : spec.settings.rewriteTarget };
+  return {
+    ...openPath,
+    pipeline,
+    ...plainMatch(path),
+    rewriteTarget: path.challenge ? '' : spec.settings.rewriteTarget,
+  };
 }
 
 function conflicts(

@@ -1,5 +1,6 @@
 // Settings of the operator for Ingresses: ports, classes and permissions. Constant for the lifetime of a compiler.
 
+import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import type { InputKind } from '../graph.ts';
 
@@ -23,6 +24,7 @@ export interface IngressOptions {
   readonly namespaces: readonly string[];
   /** `namespace/name` of the Secret with the default certificate. */
   readonly defaultCertificate: string | null;
+  readonly nginx: NginxOptions;
 }
 
 /** For a folder of manifests, whose Ingresses need no IngressClass. */
@@ -38,6 +40,7 @@ export const ingressOfFiles: IngressOptions = {
   externalNames: false,
   namespaces: [],
   defaultCertificate: null,
+  nginx: noNginxClass,
 };
 
 /** Key: ``. */

@@ -11,7 +11,7 @@ function ingress(name: string, annotations: Readonly<Record<string, string>>): R
 }
 
 const service = rawObject('Service', 'shop', { ports: [{ port: 80 }] });
-const foreign = { 'nginx.ingress.kubernetes.io/proxy-body-size': '1m' };
+const foreign = { 'higress.io/proxy-body-size': '1m' };
 const conflict = new ApiError(409, { reason: 'AlreadyExists' });
 
 function told({ events }: WriterWorld): string[] {
@@ -39,10 +39,10 @@ describe('Events', () => {
         },
       },
     });
-    expect(world.events[0]?.body['note']).toContain('proxy-body-size of ingress-nginx has no effect here');
+    expect(world.events[0]?.body['note']).toContain('proxy-body-size of Higress has no effect here');
     expect(world.events[0]?.body['eventTime']).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/);
     world.put(ingress('shop', {}));
-    world.put(ingress('shop', { ...foreign, 'nginx.ingress.kubernetes.io/ssl-ciphers': 'x' }));
+    world.put(ingress('shop', { ...foreign, 'higress.io/ssl-ciphers': 'x' }));
     await world.settle();
     expect(told(world)).toEqual(['ForeignAnnotation shop', 'ForeignAnnotation shop']);
   });
@@ -161,7 +161,7 @@ describe('Events', () => {
   });
 
   it.each([0, 1])('have notes that the API server takes, whatever stands in the object (%i)', async (shift) => {
-    const name = `nginx.ingress.kubernetes.io/${'x'.repeat(shift)}${'ü'.repeat(600)}`;
+    const name = `higress.io/${'x'.repeat(shift)}${'ü'.repeat(600)}`;
     using world = new WriterWorld([service, ingress('shop', { [name]: 'x' })]);
     await world.settle();
     const note = String(world.events[0]?.body['note']);

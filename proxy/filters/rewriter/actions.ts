@@ -31,6 +31,11 @@ export function compileAction(action: Action): Effect {
   if (responseHeader !== undefined) return onResponse(responseEdit(responseHeader));
   if (replaceInResponseHeader !== undefined) return onResponse(replacement(replaceInResponseHeader));
   if (respond !== undefined) return response(respond);
+  if (action.accessLog !== undefined) {
+    return ({ variables }) => {
+      variables.ctx.isLogged = action.accessLog === true;
+    };
+  }
   return action.dropBody === true ? dropBody : () => result;
 }
 
@@ -88,7 +93,9 @@ function response(fields: NonNullable<Action['respond']>): Effect {
 function completed(location: string, relative: boolean, { request, authority }: Variables): string {
   if (!location.startsWith('/')) return location;
   // Browsers would take `//` or `/\` for the start of another host.
-  return relative || authority === '' ? location.replace(/^[/\\]+/, '/') : `${request.scheme}://${authority}${location}`;
+  return relative || authority === ''
+    ? location.replace(/^[/\\]+/, '/')
+    : `${request.scheme}://${authority}${location}`;
 }
 
 function escapeFor(contentType: string): (bytes: string) => string {

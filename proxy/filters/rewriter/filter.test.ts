@@ -24,7 +24,9 @@ describe('Rewriter', () => {
     ['é', 'é'],
   ])('renders %s', (body, expected) => {
     const headers = { 'X-User': '$uri', Cookie: 'a=1; ID=7' };
-    expect(run([{ do: [{ respond: { status: 200, body } }] }], '/a//b/../c%20d?X=1%202&y', headers).text).toBe(expected);
+    expect(run([{ do: [{ respond: { status: 200, body } }] }], '/a//b/../c%20d?X=1%202&y', headers).text).toBe(
+      expected,
+    );
   });
 
   it.each<[Condition, boolean]>([
@@ -52,7 +54,10 @@ describe('Rewriter', () => {
   it('keeps text of the client from ending a header, leaving the host or becoming markup', () => {
     const { ctx } = run(below({ requestHeader: { name: 'X-Rest', value: '$1' } }), '/a/x%0d%0aY:1');
     expect(ctx.request?.headers.get('x-rest')).toBe('x%0D%0AY:1');
-    const { response } = run(below({ respond: { status: 302, location: '/$arg_to', relative: true } }), '/a?to=/b.test');
+    const { response } = run(
+      below({ respond: { status: 302, location: '/$arg_to', relative: true } }),
+      '/a?to=/b.test',
+    );
     expect(response?.headers.get('location')).toBe('/b.test');
     const page = run(below({ respond: { status: 200, body: '<p>$1', contentType: 'text/html' } }), '/a/%3Cb');
     expect(page.text).toBe('<p>&#60;b');

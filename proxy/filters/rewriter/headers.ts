@@ -52,6 +52,7 @@ export function replacement(fields: Fields<'replaceInResponseHeader'>): Response
   const text = compileText(fields.with);
   const prefix = compileText(fields.prefix ?? '');
   const regexp = fields.matches === undefined ? null : compile(toBytes(fields.matches));
+  const named = Object.entries(regexp?.groupNames ?? {});
   const replace = (value: string, variables: Variables): string => {
     if (regexp === null) {
       const start = prefix(variables);
@@ -60,6 +61,7 @@ export function replacement(fields: Fields<'replaceInResponseHeader'>): Response
     const groups = regexp.groups(value);
     if (groups === null) return value;
     variables.groups = groups;
+    for (const [name, index] of named) variables.set(name.toLowerCase(), groups[index] ?? '');
     return text(variables);
   };
   return ({ headers }, variables) => {

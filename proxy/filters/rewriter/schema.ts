@@ -29,7 +29,18 @@ const header = {
   value: text('New value, with variables. An empty value removes the header.', longestText),
 };
 
-export const ownResults = ['result0', 'result1', 'result2', 'result3', 'result4', 'result5', 'result6', 'result7', 'result8', 'result9'] as const;
+const ownResults = [
+  'result0',
+  'result1',
+  'result2',
+  'result3',
+  'result4',
+  'result5',
+  'result6',
+  'result7',
+  'result8',
+  'result9',
+] as const;
 
 const action = z
   .strictObject({
@@ -41,7 +52,10 @@ const action = z
       .meta({ description: 'Sets a variable, also for later filters.' }),
     path: requiredText('New path, decoded, with variables. The query is kept.', longestText),
     query: text('New query without `?`, with variables.', longestText),
-    method: requiredText('New method.', 64).refine((name) => headerToken.test(name), { error: 'a method such as `GET`' }),
+    method: requiredText('New method.', 64).refine((name) => headerToken.test(name), {
+      error: 'a method such as `GET`',
+    }),
+    accessLog: flag('`false` leaves the request out of the access log. Metrics still count it.'),
     dropBody: flag('Removes the body of the request.'),
     requestHeader: z.strictObject(header).meta({ description: 'Sets a request header when the filter ends.' }),
     responseHeader: z
@@ -66,7 +80,10 @@ const action = z
     respond: z
       .strictObject({
         status: statusCode('Status code.', 200),
-        location: text('URL to redirect to, with variables. A path gets the scheme and host of the request.', longestText).optional(),
+        location: text(
+          'URL to redirect to, with variables. A path gets the scheme and host of the request.',
+          longestText,
+        ).optional(),
         relative: flag('Leaves a `location` that is a path without scheme and host.').optional(),
         body: text('Body, with variables. They are escaped for HTML, XML and JSON.', 65_536).optional(),
         contentType: text('Media type of the body. Default: `text/plain`.', 256).optional(),

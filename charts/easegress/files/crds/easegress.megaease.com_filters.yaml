@@ -2328,6 +2328,194 @@ spec:
                   type: string
                   maxLength: 256
                   description: Depends on the filter kind.
+                steps:
+                  maxItems: 2048
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      when:
+                        maxItems: 64
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            value:
+                              type: string
+                              maxLength: 1024
+                              description: Text with variables to test. Without a test, it must be neither empty nor `0`.
+                            equals:
+                              type: string
+                              maxLength: 16384
+                              description: The value is exactly this text, which may have variables.
+                            matches:
+                              type: string
+                              maxLength: 4096
+                              description: The value matches. The groups become `$1` to `$9`, named groups variables.
+                            within:
+                              maxItems: 16384
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 64
+                                description: An address or network.
+                              description: The value is an address in one of these.
+                              x-kubernetes-list-type: atomic
+                            chance:
+                              type: number
+                              description: Holds for this share of requests, at random.
+                            not:
+                              type: boolean
+                              description: Inverts the condition.
+                          description: A condition.
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: Conditions, all of which must hold.
+                        x-kubernetes-list-type: atomic
+                      do:
+                        maxItems: 256
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            set:
+                              type: object
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 256
+                                  description: Name of the variable, without `$`. `args` changes the query.
+                                value:
+                                  type: string
+                                  maxLength: 16384
+                                  description: Its value, with variables.
+                              description: Sets a variable, also for later filters.
+                              x-kubernetes-preserve-unknown-fields: true
+                            path:
+                              type: string
+                              maxLength: 16384
+                              description: New path, decoded, with variables. The query is kept.
+                            query:
+                              type: string
+                              maxLength: 16384
+                              description: New query without `?`, with variables.
+                            method:
+                              type: string
+                              maxLength: 64
+                              description: New method.
+                            accessLog:
+                              type: boolean
+                              description: '`false` leaves the request out of the access log. Metrics still count it.'
+                            dropBody:
+                              type: boolean
+                              description: Removes the body of the request.
+                            requestHeader:
+                              type: object
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Name of the header. When headers are removed, `*` matches any text.
+                                value:
+                                  type: string
+                                  maxLength: 16384
+                                  description: New value, with variables. An empty value removes the header.
+                              description: Sets a request header when the filter ends.
+                              x-kubernetes-preserve-unknown-fields: true
+                            responseHeader:
+                              type: object
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Name of the header. When headers are removed, `*` matches any text.
+                                value:
+                                  type: string
+                                  maxLength: 16384
+                                  description: New value, with variables. An empty value removes the header.
+                                append:
+                                  type: boolean
+                                  description: Keeps existing headers of this name.
+                                statuses:
+                                  maxItems: 500
+                                  type: array
+                                  items:
+                                    type: integer
+                                    description: A status code.
+                                    format: int32
+                                  description: Only for these status codes.
+                                  x-kubernetes-list-type: atomic
+                                contentTypes:
+                                  maxItems: 64
+                                  type: array
+                                  items:
+                                    type: string
+                                    maxLength: 256
+                                    description: A media type.
+                                  description: Only for these media types.
+                                  x-kubernetes-list-type: atomic
+                              description: Sets a response header, whichever filter responds.
+                              x-kubernetes-preserve-unknown-fields: true
+                            replaceInResponseHeader:
+                              type: object
+                              properties:
+                                name:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Name of the header.
+                                prefix:
+                                  type: string
+                                  maxLength: 16384
+                                  description: Replaces this text, which may have variables, at the start of a value.
+                                matches:
+                                  type: string
+                                  maxLength: 4096
+                                  description: Replaces the whole of a value that matches.
+                                with:
+                                  type: string
+                                  maxLength: 16384
+                                  description: The replacement, with variables and groups.
+                              description: Changes values of a response header, such as `Location` or `Set-Cookie`.
+                              x-kubernetes-preserve-unknown-fields: true
+                            respond:
+                              type: object
+                              properties:
+                                status:
+                                  type: integer
+                                  description: Status code.
+                                  format: int32
+                                location:
+                                  type: string
+                                  maxLength: 16384
+                                  description: URL to redirect to, with variables. A path gets the scheme and host of the request.
+                                relative:
+                                  type: boolean
+                                  description: Leaves a `location` that is a path without scheme and host.
+                                body:
+                                  type: string
+                                  maxLength: 65536
+                                  description: Body, with variables. They are escaped for HTML, XML and JSON.
+                                contentType:
+                                  type: string
+                                  maxLength: 256
+                                  description: 'Media type of the body. Default: `text/plain`.'
+                                reason:
+                                  type: string
+                                  maxLength: 256
+                                  description: Why the request is refused, for the access log.
+                              description: Answers the request, with result `responded`.
+                              x-kubernetes-preserve-unknown-fields: true
+                            result:
+                              type: string
+                              description: Skips the remaining steps, with this result. An empty one continues the flow.
+                              maxLength: 1024
+                          description: An action.
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: Actions, in order.
+                        x-kubernetes-list-type: atomic
+                    description: A step.
+                    x-kubernetes-preserve-unknown-fields: true
+                  description: Steps, in order.
+                  x-kubernetes-list-type: atomic
                 allow:
                   maxItems: 1000
                   type: array

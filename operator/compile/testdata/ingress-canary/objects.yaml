@@ -1,4 +1,4 @@
-# proves: a canary Ingress serves nothing, neither beside a younger stable one nor alone, whatever else it states
+# proves: a canary of another controller serves nothing, neither beside a younger stable one nor alone, whatever else it states
 kind: Ingress
 apiVersion: networking.k8s.io/v1
 metadata: { name: stable, creationTimestamp: '2026-03-01T00:00:00Z' }
@@ -10,9 +10,9 @@ metadata:
   name: canary
   creationTimestamp: '2026-01-01T00:00:00Z'
   annotations:
-    nginx.ingress.kubernetes.io/canary: 'true'
-    nginx.ingress.kubernetes.io/canary-weight: '10'
-    nginx.ingress.kubernetes.io/auth-url: 'http://a'
+    higress.io/canary: 'true'
+    higress.io/canary-weight: '10'
+    higress.io/auth-url: 'http://a'
 spec: { rules: [{ host: a.io, http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: s, port: { number: 80 } } } }] } }] }
 ---
 kind: Ingress

@@ -1,0 +1,47 @@
+// The part of an Ingress's claim on a host that comes from annotations of ingress-nginx.
+
+import type { Annotations } from '#operator/nginx/keys.ts';
+import type { Route } from '#operator/nginx/route.ts';
+import type { Translation } from '#operator/nginx/translate.ts';
+import type { IngressPath } from '#operator/resources/ingress.ts';
+
+export interface ClaimedSetting {
+  readonly key: string;
+  /** All keys of the group; those that the Ingress does not have are empty. */
+  readonly values: Annotations;
+  readonly protects: boolean;
+}
+
+export interface NginxClaim {
+  readonly regexp: boolean;
+  readonly aliases: readonly string[];
+  readonly settings: readonly ClaimedSetting[];
+}
+
+export function nginxClaim(
+  { route, stated }: Translation,
+  host: string,
+  paths: readonly { readonly path: IngressPath }[],
+): NginxClaim {
+  const www = wwwCounterpart(route, host);
+  return {
+    regexp: paths.some(({ path }) => isRegexp(route, path)),
+    aliases: www === null ? route.aliases : [...route.aliases, www],
+    settings: route.hostSettings.map(({ keys, protects }) => ({
+      key: keys[0],
+      values: Object.fromEntries(keys.map((key) => [key, stated[key] ?? ''])),
+      protects,
+    })),
+  };
+}
+
+/** The path makes all paths of its host regular expressions. */
+export function isRegexp({ usesRegexp, rewriteTarget }: Readonly<Route>, { path }: IngressPath): boolean {
+  return usesRegexp || (rewriteTarget !== '' && rewriteTarget !== path);
+}
+
+/** The name that is redirected to `host`. */
+export function wwwCounterpart({ wwwRedirect }: Readonly<Route>, host: string): string | null {
+  if (wwwRedirect === 0 || host.startsWith('*')) return null;
+  return host.startsWith('www.') ? host.slice(4) : `www.${host}`;
+}

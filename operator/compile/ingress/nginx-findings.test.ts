@@ -1,0 +1,44 @@
+import { describe, expect, it } from 'vitest';
+import { noNginxClass } from '#operator/nginx/options.ts';
+import { readDocument } from '#operator/sources/documents.ts';
+import { service } from '#test/support/ingress-manifests.ts';
+import { nginxIngress } from '#test/support/nginx-world.ts';
+import { compile } from '../compile.ts';
+import { ingressOfFiles } from './options.ts';
+
+/** Of the Ingress `b`. */
+function findings(...documents: Readonly<Record<string, unknown>>[]): string[] {
+  const objects = [...service('app', 1), ...documents].flatMap((document) => readDocument(document, '').objects);
+  const ingress = { ...ingressOfFiles, nginx: { ...noNginxClass, className: 'nginx' } };
+  const { diagnostics } = compile(objects, { portMode: 'files', ingress });
+  return (diagnostics.get('Ingress/default/b') ?? []).map(({ code, message }) => `${code}: ${message}`);
+}
+
+describe('verdicts on annotations of ingress-nginx', () => {
+  it.each<[Record<string, string>, string, string]>([
+    [{ 'proxy-body-size': '8M', 'use-regex': 'on' }, 'AnnotationsWork', 'proxy-body-size, use-regex work as in'],
+    [{ 'custom-http-errors': '404' }, 'AnnotationDiffers', 'set `default-backend`'],
+    [{ 'proxy-buffering': 'on' }, 'AnnotationWithoutMeaning', 'bodies are streamed'],
+    [{ 'cors-max-age': '1' }, 'AnnotationWithoutMeaning', 'it needs `enable-cors: "true"`'],
+    [{ 'proxy-body-size': '8 MB' }, 'AnnotationNotApplied', 'is "8 MB"; expected a size such as `8m`'],
+    [{ 'denylist-source-range': '10.0.0.1,a' }, 'InvalidAnnotation', 'has "a"'],
+    [{ 'whitelist-source-ranges': '10.0.0.1' }, 'ForeignProtection', 'the nearest is `whitelist-source-range`'],
+    [{ 'custom-headers': 'absent' }, 'ValueNotFound', 'ConfigMap default/absent does not exist'],
+    [{ 'custom-headers': 'other/headers' }, 'CrossNamespaceReference', 'create a ReferenceGrant'],
+    [{ canary: 'true' }, 'CanaryNotServed', 'no stable Ingress in this namespace has Prefix / of b'],
+  ])('%j gives %s', (keys, code, text) => {
+    expect(findings(nginxIngress('b', keys)).find((line) => line.startsWith(code))).toContain(text);
+  });
+
+  it('say which Ingress decides for a host', () => {
+    const second = nginxIngress('b', { 'app-root': '/b' }, { host: 'a', paths: { '/b': 'app' } });
+    expect(findings(nginxIngress('a', { 'app-root': '/a' }), second).join('\n')).toContain(
+      'AnnotationOverruled: the older Ingress default/a',
+    );
+  });
+
+  it('name what an expression needs', () => {
+    const told = findings(nginxIngress('b', { 'use-regex': 'true' }, { paths: { '~/a/(?!b)': 'app' } }));
+    expect(told.join('\n')).toContain('ExpressionNotSupported: `path` is "/a/(?!b)" and needs look-ahead');
+  });
+});

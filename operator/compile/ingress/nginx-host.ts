@@ -1,0 +1,110 @@
+// What ingress-nginx decides for a whole host: whether paths are regular expressions, its aliases, its canaries, and settings
+// that the oldest Ingress states for all. Settings only pass between Ingresses of one namespace.
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { Annotations } from '#operator/nginx/keys.ts';
+import type { Reader } from '../graph.ts';
+import { mayHave } from '../tenancy/hosts.ts';
+import { canaryClaims, hostMatches, type IngressHostClaim } from './claims.ts';
+import { servedCell } from './class.ts';
+import type { ClaimedSetting } from './nginx-claims.ts';
+import { ingressOrigin, oldestOf } from './order.ts';
+
+/** A setting of another Ingress. */
+interface ForeignSetting {
+  readonly key: string;
+  /** `namespace/name`. */
+  readonly of: string;
+}
+
+export interface NginxShare {
+  readonly regexp: boolean;
+  readonly aliases: readonly string[];
+  /** Aliases of this Ingress that are not served. */
+  readonly lostAliases: readonly string[];
+  /** Annotations that replace those of this Ingress. An empty value removes one. */
+  readonly inherited: Annotations;
+  /** Settings in which an older Ingress disagrees with this one. */
+  readonly overruled: readonly ForeignSetting[];
+  /** Protections of another namespace, which do not reach this Ingress. `closes`: they are older than it. */
+  readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
+  /** `namespace/name` of the canary, by key of the path. */
+  readonly canaries: Readonly<Record<string, string>>;
+}
+
+/** One share for each of `claims`, which are sorted by age. Empty if the host has nothing to do with ingress-nginx. */
+export function nginxShares(read: Reader, host: string, claims: readonly IngressHostClaim[]): readonly NginxShare[] {
+  const canaries = Array.from(read.get(canaryClaims, host)?.entries() ?? [], ([, claim]) => claim).filter(
+    ({ ingress }) => read.get(servedCell, `Ingress/${ingress}`).served,
+  );
+  if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
+  const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
+  const aliases = aliasesOf(read, host, claims);
+  const settings = claims.flatMap(({ ingress, nginx }, age) =>
+    (nginx?.settings ?? []).map((setting) => ({ ...setting, of: ingress, age })),
+  );
+  return claims.map((claim, age): NginxShare => {
+    const own = canaries.filter(({ ingress }) => isNeighbour(ingress, claim.ingress));
+    const matched = claim.places.flatMap(({ key }) => {
+      const canary = own.find(({ places }) => places.includes(key));
+      return canary === undefined ? [] : [[key, canary.ingress] as const];
+    });
+    return {
+      regexp,
+      aliases,
+      lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],
+      ...settingsFor(claim, age, settings),
+      canaries: Object.fromEntries(matched),
+    };
+  });
+}
+
+/** Other Ingresses change the pipelines of this one. */
+export function isAffected({ inherited, unreached, canaries }: NginxShare): boolean {
+  return unreached.length + Object.keys(inherited).length + Object.keys(canaries).length > 0;
+}
+
+const mostAliases = 512;
+
+/** The namespace that has the host may give it further names, unless they are hosts of their own. */
+function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim[]): string[] {
+  if (hostMatches(host).length === 0) return [];
+  const names = claims.flatMap(({ ingress, nginx }) => {
+    if (nginx === undefined || !isNeighbour(ingress, claims[0]?.ingress ?? '')) return [];
+    const claimant = { object: ingressOrigin(ingress), createdAt: youngest };
+    return nginx.aliases.filter(
+      (alias) => oldestOf(read, alias) === null && mayHave(read, claimant, hostMatches(alias)[0] ?? null),
+    );
+  });
+  return [...new Set(names)].slice(0, mostAliases);
+}
+
+/** An alias yields to every other claim. */
+const youngest = '9999-12-31T23:59:59Z';
+
+function settingsFor(
+  { ingress, nginx }: IngressHostClaim,
+  age: number,
+  all: readonly (ClaimedSetting & { readonly of: string; readonly age: number })[],
+): Pick<NginxShare, 'inherited' | 'overruled' | 'unreached'> {
+  const inherited: Record<string, string> = {};
+  const overruled: ForeignSetting[] = [];
+  const unreached: NginxShare['unreached'][number][] = [];
+  for (const [key, rivals] of Map.groupBy(all, (setting) => setting.key)) {
+    const first = rivals.find(({ of }) => isNeighbour(of, ingress));
+    if (first === undefined) {
+      const guard = rivals.find(({ protects }) => protects);
+      if (guard !== undefined) unreached.push({ key, of: guard.of, closes: guard.age < age });
+      continue;
+    }
+    const own = nginx?.settings.find((setting) => setting.key === key);
+    if (sameValue(own?.values, first.values)) continue;
+    Object.assign(inherited, first.values);
+    if (own !== undefined) overruled.push({ key, of: first.of });
+  }
+  return { inherited, overruled, unreached };
+}
+
+function isNeighbour(a: string, b: string): boolean {
+  return a.startsWith(b.slice(0, b.indexOf('/') + 1));
+}

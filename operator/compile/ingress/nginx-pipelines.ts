@@ -1,0 +1,175 @@
+// The pipelines of an Ingress with annotations of ingress-nginx. They are read and compiled like those that people write.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { needsOf, pipelineOf, type Place } from '#operator/nginx/pipeline.ts';
+import type { Route } from '#operator/nginx/route.ts';
+import type { PlaceVariable } from '#operator/nginx/variables.ts';
+import { closes, formatPath, isError } from '#operator/resources/finding.ts';
+import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
+import { nginxPath } from '#operator/resources/nginx-annotations.ts';
+import type { PipelineSpec } from '#operator/resources/pipeline.ts';
+import { readPipeline, type Reading } from '#operator/resources/read-pipeline.ts';
+import { digest, type Source } from '../emit.ts';
+import type { Reader } from '../graph.ts';
+import { find } from '../inputs.ts';
+import { anyService, compilePipeline } from '../pipelines.ts';
+import type { CompiledUnit } from '../result.ts';
+import { backendTarget, type Target, withSettings } from './backends.ts';
+
+export interface Canary {
+  readonly source: Source;
+  readonly backend: IngressBackend;
+  readonly route: Readonly<Route>;
+}
+
+export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www'> {
+  readonly route: Readonly<Route>;
+  /** Null for requests that no path matches. */
+  readonly backend: IngressBackend | null;
+  /** Where the backend is in the object. */
+  readonly at: string;
+  readonly path: string;
+  readonly canary?: Canary | undefined;
+}
+
+export class NginxPipelines {
+  readonly units: CompiledUnit[] = [];
+  readonly diagnostics: Diagnostic[] = [];
+  private readonly read: Reader;
+  private readonly source: Source;
+  private readonly spec: IngressSpec;
+  /** Keys of all pipelines of the Ingress. */
+  private readonly keys: Set<string>;
+  private readonly made = new Map<object, Map<string, string | null>>();
+
+  constructor(read: Reader, ingress: { readonly source: Source; readonly spec: IngressSpec }, keys: Set<string>) {
+    this.read = read;
+    this.source = ingress.source;
+    this.spec = ingress.spec;
+    this.keys = keys;
+  }
+
+  /** Null if the path answers 503. */
+  nameOf(wanted: Wanted): string | null {
+    const { route, backend, canary } = wanted;
+    const targets = this.targetsOf(wanted);
+    const needs = needsOf(route);
+    const variables = needs.variables.map((name) => [name, this.variablesOf(wanted)[name]] as const);
+    const place: Place = {
+      pattern: needs.groups || route.rewriteTarget !== '' ? wanted.pattern : undefined,
+      folder: wanted.folder,
+      www: wanted.www,
+      variables: Object.fromEntries(variables),
+      matched: backend !== null,
+      pools: Object.fromEntries(
+        targets.map(([name, { fields, service }]) => [
+          name,
+          service === undefined ? fields : { ...fields, service: anyService },
+        ]),
+      ),
+      canary: canary?.route,
+    };
+    const shape = JSON.stringify(place);
+    const id = shape + JSON.stringify([backend, canary?.backend, canary?.source.origin.name]);
+    const made = this.made.get(route) ?? new Map<string, string | null>();
+    this.made.set(route, made);
+    if (!made.has(id)) made.set(id, this.compile(wanted, specOf(route, place, shape), targets));
+    return made.get(id) ?? null;
+  }
+
+  private compile(wanted: Wanted, { value: spec, findings }: Reading<PipelineSpec>, targets: Targets): string | null {
+    const { read, source } = this;
+    const { backend, canary, at } = wanted;
+    const fault = findings.find(isError);
+    if (spec === null || fault !== undefined) {
+      const message = `the annotations do not give a valid pipeline${closes.paths}: ${fault?.message}`;
+      this.report([diagnostic('InvalidAnnotation', source.origin, 'metadata.annotations', message)]);
+      return null;
+    }
+    const { namespace, name } = source.origin;
+    const [service, port] = backend?.kind === 'service' ? [backend.name, backend.port] : [name, 'none'];
+    let key = `Ingress/${namespace}/${name}/${service}/${port}`;
+    if (this.keys.has(key)) key += `/${digest(wanted.at).slice(0, 8)}`;
+    if (this.keys.has(key)) key += `-${this.keys.size}`;
+    this.keys.add(key);
+    const { units, diagnostics, sound } = compilePipeline(read, {
+      spec,
+      key,
+      title: `${namespace}/${service}:${port}`,
+      source,
+      ...(canary === undefined ? {} : { coSource: canary.source }),
+      // As in ingress-nginx, certificates of backends are only verified on request.
+      imported: true,
+      services: Object.fromEntries(targets.map(([filter, target]) => [filter, target.service])),
+      path: '',
+    });
+    this.units.push(...units);
+    const told = diagnostics.filter(({ code }) => code !== 'TlsNotVerified');
+    this.report(
+      told.map((one) => ({ ...one, path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations' })),
+    );
+    return sound ? `pipeline/${key}` : null;
+  }
+
+  private targetsOf({ backend, at, canary, route }: Wanted): Targets {
+    const { read } = this;
+    const { origin } = this.source;
+    const targets: Targets = [];
+    if (backend === null) return targets;
+    const main = backendTarget(read, origin, backend, at);
+    if (!('refused' in main)) targets.push(['proxy', { ...main, fields: withSettings(main.fields, this.spec) }]);
+    // An Ingress that only redirects often names a Service that does not exist.
+    else if (route.redirect === null) this.report(main.refused);
+    // The canary reports the faults of its own backend.
+    const other = canary === undefined ? null : backendTarget(read, origin, canary.backend, at);
+    if (other !== null && !('refused' in other)) targets.push(['canary', other]);
+    if (route.defaultBackend === '') return targets;
+    const [first] = find(read, 'Service', origin.namespace, route.defaultBackend)?.object?.spec.ports ?? [];
+    const fallback = backendTarget(
+      read,
+      origin,
+      { kind: 'service', name: route.defaultBackend, port: first?.port ?? 80 },
+      '',
+    );
+    const path = formatPath(nginxPath('default-backend'));
+    if ('refused' in fallback)
+      this.report(fallback.refused.map(({ message }) => diagnostic('AnnotationNotApplied', origin, path, message)));
+    else targets.push(['default-backend', fallback]);
+    return targets;
+  }
+
+  private variablesOf({ backend, path }: Wanted): Record<PlaceVariable, string> {
+    const { namespace, name } = this.source.origin;
+    const [service, port] = backend?.kind === 'service' ? [backend.name, String(backend.port)] : ['', ''];
+    const upstream = `${namespace}-${service}-${port}`;
+    return {
+      namespace,
+      ingress_name: name,
+      service_name: service,
+      service_port: port,
+      location_path: path,
+      proxy_upstream_name: upstream,
+      proxy_host: upstream,
+    };
+  }
+
+  private report(found: readonly Diagnostic[]): void {
+    for (const one of found)
+      if (!this.diagnostics.some(({ message }) => message === one.message)) this.diagnostics.push(one);
+  }
+}
+
+/** With the names of their Proxy filters. */
+type Targets = [keyof Place['pools'], Target][];
+
+/** Ingresses with the same annotations have the same route, and mostly the same pipelines but for their Services. */
+const specs = new WeakMap<object, Map<string, Reading<PipelineSpec>>>();
+const mostSpecs = 64;
+
+function specOf(route: Readonly<Route>, place: Place, shape: string): Reading<PipelineSpec> {
+  const known = specs.get(route) ?? new Map<string, Reading<PipelineSpec>>();
+  specs.set(route, known);
+  const spec = known.get(shape) ?? readPipeline(pipelineOf(route, place), []);
+  if (known.size < mostSpecs) known.set(shape, spec);
+  return spec;
+}

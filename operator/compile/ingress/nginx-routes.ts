@@ -1,0 +1,133 @@
+// The paths of an Ingress on a host where annotations of ingress-nginx are in use, its own or those of a neighbour.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { openPath } from '#proxy/contract/open-path.ts';
+import type { PathContent } from '#proxy/contract/units.ts';
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import { translate, type Translation } from '#operator/nginx/translate.ts';
+import { closes, type Finding, toDiagnostics } from '#operator/resources/finding.ts';
+import { ignoredAnnotations } from '#operator/resources/ingress-annotations.ts';
+import type { IngressSpec } from '#operator/resources/ingress.ts';
+import { findingOf, nginxPath } from '#operator/resources/nginx-annotations.ts';
+import type { Reader } from '../graph.ts';
+import { find, type Parsed } from '../inputs.ts';
+import { anyHost, type HostPath, placeKey } from './claims.ts';
+import { wwwCounterpart } from './nginx-claims.ts';
+import type { NginxShare } from './nginx-host.ts';
+import { lookupFor } from './nginx-objects.ts';
+import { lastMatch, type PathReading, plainMatch, readPath } from './nginx-paths.ts';
+import { type Canary, NginxPipelines, type Wanted } from './nginx-pipelines.ts';
+import { ingressOptions } from './options.ts';
+import { ingressOrigin } from './order.ts';
+
+interface HostShare {
+  readonly host: string;
+  readonly share: NginxShare;
+  readonly paths: readonly HostPath[];
+  /** The Ingress has the default backend of the host. */
+  readonly fallback: boolean;
+}
+
+export class NginxRoutes {
+  readonly pipelines: NginxPipelines;
+  readonly diagnostics: Diagnostic[] = [];
+  private readonly read: Reader;
+  private readonly ingress: Parsed<'Ingress'>;
+  private readonly spec: IngressSpec;
+  /** By inherited annotations, which most hosts do not have. */
+  private readonly translations = new Map<string, Translation>();
+
+  constructor(read: Reader, ingress: Parsed<'Ingress'>, spec: IngressSpec, keys: Set<string>) {
+    this.read = read;
+    this.ingress = ingress;
+    this.spec = spec;
+    this.pipelines = new NginxPipelines(read, { source: ingress.source, spec }, keys);
+  }
+
+  contents({ host, share, paths, fallback }: HostShare): PathContent[] {
+    const { spec } = this;
+    const ignored = ignoredAnnotations(this.ingress.object?.annotations ?? {});
+    const unreached = share.unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
+    this.report(shareFindings(host, { ...share, unreached }));
+    const translation = this.translationFor(share, ignored);
+    const { route } = translation;
+    const closed = spec.closed || translation.closed || unreached.some((one) => one.closes);
+    const from = wwwCounterpart(route, host);
+    const www = from !== null && share.aliases.includes(from) ? { from, to: host } : undefined;
+    const contentOf = (wanted: Omit<Wanted, 'route' | 'www'>): PathContent => ({
+      ...openPath,
+      pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www }),
+      clientMaxBodySize: route.maxBodySize,
+    });
+    const { rewriteTarget } = spec.settings;
+    const contents = paths.flatMap(({ rule, path, key }): PathContent[] => {
+      const at = `spec.rules[${rule.index}].http.paths[${path.index}]`;
+      const isPlain = spec.nginx === null || rewriteTarget !== '';
+      const { matches, problem, ...place }: PathReading = isPlain
+        ? { matches: [plainMatch(path)] }
+        : readPath(path, translation, share.regexp);
+      if (problem !== undefined) {
+        this.diagnostics.push(diagnostic('ExpressionNotSupported', this.ingress.source.origin, `${at}.path`, problem));
+        return matches.map((match) => ({ ...openPath, pipeline: null, ...match }));
+      }
+      const canary = this.canaryOf(share.canaries[key], host, key);
+      const content = contentOf({ ...place, backend: path.backend, at: `${at}.backend`, path: path.path, canary });
+      return matches.map((match) => ({ ...content, ...match, rewriteTarget }));
+    });
+    if (fallback)
+      return [...contents, contentOf({ backend: spec.defaultBackend, at: 'spec.defaultBackend', path: '/' })];
+    const answersAll = route.serverSteps.length > 0 || www !== undefined;
+    if (!answersAll || contents.some(({ pathPrefix }) => pathPrefix === '/')) return contents;
+    return [...contents, { ...contentOf({ backend: null, at: 'spec', path: '/' }), ...lastMatch }];
+  }
+
+  private translationFor(share: NginxShare, ignored: ReadonlySet<string>): Translation {
+    const own = this.spec.nginx;
+    const inherited = Object.entries(share.inherited).filter(([key]) => !ignored.has(nginxPrefix + key));
+    if (own !== null && !own.needsObjects && inherited.length === 0) return own;
+    const id = JSON.stringify(inherited);
+    const known = this.translations.get(id);
+    if (known !== undefined) return known;
+    const stated = { ...own?.stated, ...Object.fromEntries(inherited) };
+    const context = { options: this.read.get(ingressOptions, '').nginx, isNginxClass: own?.isNginxClass ?? false };
+    let made = translate(stated, context);
+    if (made.needsObjects)
+      made = translate(stated, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
+    this.translations.set(id, made);
+    // Reading the Ingress has reported the verdicts that do not depend on other objects.
+    const told = new Set(own?.verdicts.map(({ message }) => message));
+    const news = made.verdicts.filter((one) => !told.has(one.message) && (one.closes || one.verdict === 'invalid'));
+    this.report(news.map(findingOf));
+    return made;
+  }
+
+  private canaryOf(ingress: string | undefined, host: string, key: string): Canary | undefined {
+    if (ingress === undefined) return undefined;
+    const { namespace, name } = ingressOrigin(ingress);
+    const parsed = find(this.read, 'Ingress', namespace, name);
+    const { canaryRules, nginx } = parsed?.object?.spec ?? {};
+    const paths = (canaryRules ?? []).flatMap((rule) => ((rule.host || anyHost) === host ? rule.paths : []));
+    const path = paths.find((one) => placeKey(one) === key);
+    const route = nginx?.route;
+    if (parsed === null || path === undefined || route === undefined) return undefined;
+    return { source: parsed.source, backend: path.backend, route };
+  }
+
+  private report(findings: readonly Finding[]): void {
+    if (findings.length > 0) this.diagnostics.push(...toDiagnostics(this.ingress.source.origin, findings));
+  }
+}
+
+function shareFindings(host: string, { overruled, unreached, lostAliases }: NginxShare): Finding[] {
+  const findings = overruled.map(({ key, of }): Finding => {
+    const message = `the older Ingress ${of} sets this differently for ${host}, and its setting counts; give both the same values`;
+    return { code: 'AnnotationOverruled', path: nginxPath(key), message };
+  });
+  for (const { key, of, closes: isClosed } of unreached) {
+    const message = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces${isClosed ? closes.paths : ''}; set it here too`;
+    findings.push({ code: isClosed ? 'ForeignProtection' : 'AnnotationDiffers', path: ['spec', 'rules'], message });
+  }
+  if (lostAliases.length === 0) return findings;
+  const message = `${lostAliases.slice(0, 8).join(', ')} cannot be another name of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
+  return [...findings, { code: 'AnnotationOverruled', path: ['metadata', 'annotations'], message }];
+}

@@ -1,0 +1,38 @@
+// Lists of client addresses.
+
+import { allAddresses } from '../access.ts';
+import { type Feature, works } from '../feature.ts';
+
+const list = works('a load balancer in front must be in `trustedPeers`', { protects: true, global: true });
+
+export const addresses: Feature = {
+  title: 'Client addresses',
+  keys: {
+    'allowlist-source-range': list,
+    'whitelist-source-range': { ...list, note: 'older name of `allowlist-source-range`' },
+    'denylist-source-range': list,
+    satisfy: works(),
+  },
+  options: { 'block-cidrs': '' },
+  read(keys, route) {
+    const blocked = keys.networks('block-cidrs');
+    if (blocked !== undefined) {
+      const respond = { status: 403, reason: 'the client address is blocked' };
+      route.steps.push({ when: [{ value: '$remote_addr', within: blocked }], do: [{ respond }] });
+    } else if (keys.text('block-cidrs') !== undefined) {
+      keys.judge('block-cidrs', 'invalid', 'cannot be applied; correct it', true);
+    }
+    const denied = keys.networks('denylist-source-range');
+    if (denied !== undefined) route.addressRules.push({ allow: false, networks: denied });
+    const [newer, older] = ['allowlist-source-range', 'whitelist-source-range'];
+    const key = keys.has(newer) || keys.text(older) === undefined ? newer : older;
+    if (key === newer) keys.unused([older], `\`${newer}\` takes precedence`);
+    const allowed = keys.networks(key);
+    if (allowed !== undefined && !allAddresses.every((network) => allowed.includes(network))) {
+      route.addressRules.push({ allow: true, networks: allowed }, { allow: false, networks: allAddresses });
+    } else if (allowed !== undefined) {
+      route.addressRules.push({ allow: true, networks: allAddresses });
+    }
+    route.satisfyAny = keys.choice('satisfy', ['all', 'any']) === 'any';
+  },
+};

@@ -1,0 +1,98 @@
+// A canary is a second Ingress with the same host and path, whose backend gets some of the requests. It has no routes of its
+// own: the pipeline of the stable Ingress chooses between the two backends, so its protections apply to both.
+
+import type { Condition, Step } from '#proxy/filters/schemas.ts';
+import { literal } from '#proxy/variables/text.ts';
+import { type Feature, works } from '../feature.ts';
+import type { Annotations, Keys } from '../keys.ts';
+import type { Fields, Route } from '../route.ts';
+import { parseFlag, regexpProblem } from '../values.ts';
+
+const details = {
+  'canary-by-header': works(),
+  'canary-by-header-value': works(),
+  'canary-by-header-pattern': works(),
+  'canary-by-cookie': works(),
+  'canary-weight': works(),
+  'canary-weight-total': works(),
+  'affinity-canary-behavior': works(),
+};
+
+export const canaries: Feature = {
+  title: 'Canaries',
+  keys: { canary: works('the stable Ingress must be in the same namespace'), ...details },
+  read(keys, route) {
+    if (keys.flag('canary') !== true) return keys.unused(Object.keys(details), 'it needs `canary: "true"`');
+    const cookie = keys.matching('canary-by-cookie', name, 'the name of a cookie');
+    const total = Math.max(100, keys.count('canary-weight-total') ?? 100);
+    const chance = Math.min(1, (keys.count('canary-weight') ?? 0) / total);
+    route.canary = {
+      steps: [
+        ...headerSteps(keys),
+        ...(cookie === undefined ? [] : alwaysOrNever(`\${cookie_${cookie}}`)),
+        toCanary({ chance }),
+      ],
+      sticky: keys.choice('affinity-canary-behavior', ['sticky', 'legacy']) !== 'legacy',
+    };
+  },
+};
+
+export function isCanary(stated: Annotations): boolean {
+  return parseFlag((stated['canary'] ?? '').trim()) === true;
+}
+
+export function appliesToCanary(key: string): boolean {
+  return /^(canary|affinity-canary-behavior|load-balance|upstream-hash-by)/.test(key);
+}
+
+/** Steps that give `result0` for requests of the canary. A client with an affinity cookie stays where it is. */
+export function canaryChoice({ affinityCookie: cookie }: Readonly<Route>, { canary }: Readonly<Route>): Step[] {
+  if (canary === null) return [];
+  if (cookie === '' || !canary.sticky) return canary.steps;
+  return [
+    toStable({ value: `\${cookie_${cookie}}` }),
+    toCanary({ value: `\${cookie_${cookie}-canary}` }),
+    ...canary.steps,
+  ];
+}
+
+/** Fields of the canary's pool. */
+export function canaryPool(stable: Readonly<Route>, canary: Readonly<Route>): Fields {
+  const { loadBalance } = canary.pool;
+  return loadBalance === undefined ? stable.pool : { ...stable.pool, loadBalance };
+}
+
+const name = /^[\w.-]{1,256}$/;
+
+function headerSteps(keys: Keys): Step[] {
+  const header = keys.matching('canary-by-header', name, 'the name of a header');
+  const [exact, pattern] = ['canary-by-header-value', 'canary-by-header-pattern'];
+  if (header === undefined) {
+    keys.unused([exact, pattern], 'it needs `canary-by-header`');
+    return [];
+  }
+  const value = `\${http_${header}}`;
+  const equals = keys.matching(exact, /^.{1,4096}$/, 'one line of at most 4,096 characters');
+  if (equals !== undefined) {
+    keys.unused([pattern], `\`${exact}\` takes precedence`);
+    return [toCanary({ value, equals: literal(equals) })];
+  }
+  const matches = keys.text(pattern);
+  if (matches === undefined) return alwaysOrNever(value);
+  const problem = regexpProblem(matches);
+  if (problem === '') return [toCanary({ value, equals: '', not: true }, { value, matches })];
+  keys.judge(pattern, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
+  return [];
+}
+
+function alwaysOrNever(value: string): Step[] {
+  return [toCanary({ value, equals: 'always' }), toStable({ value, equals: 'never' })];
+}
+
+function toCanary(...when: Condition[]): Step {
+  return { when, do: [{ result: 'result0' }] };
+}
+
+function toStable(...when: Condition[]): Step {
+  return { when, do: [{ result: '' }] };
+}

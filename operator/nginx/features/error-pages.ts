@@ -1,0 +1,62 @@
+// A Service that answers in place of a backend without endpoints, and that renders error pages.
+
+import type { Condition, Step } from '#proxy/filters/schemas.ts';
+import { type Feature, works } from '../feature.ts';
+import { requestHeader, type Route } from '../route.ts';
+import { parseList } from '../values.ts';
+
+export const errorPages: Feature = {
+  title: 'Error pages',
+  keys: {
+    'default-backend': works('the first port of the Service is used'),
+    'custom-http-errors': works('without `default-backend`, these errors get a short plain text', { global: true }),
+    'disable-proxy-intercept-errors': works('', { global: true }),
+  },
+  read(keys, route) {
+    route.defaultBackend =
+      keys.matching('default-backend', /^[a-z\d-]{1,63}$/, 'the name of a Service in this namespace') ?? '';
+    route.errorCodes =
+      keys.parsed('custom-http-errors', parseCodes, 'status codes from 300 to 599, separated by commas') ?? [];
+    route.interceptsErrors = keys.flag('disable-proxy-intercept-errors') !== true;
+    if (route.defaultBackend !== '' || route.errorCodes.length === 0) return;
+    const how =
+      "these errors get a short plain text, not the page of the controller's default backend; set `default-backend` for your own pages";
+    keys.judge('custom-http-errors', 'differs', how);
+  },
+};
+
+function parseCodes(text: string): number[] | null {
+  const codes = [...new Set(parseList(text))];
+  return codes.every((code) => /^[345]\d\d$/.test(code)) ? codes.map(Number) : null;
+}
+
+const errorHeaders = {
+  'X-Code': '$status',
+  'X-Format': '$http_accept',
+  'X-Original-URI': '$request_uri',
+  'X-Namespace': '$namespace',
+  'X-Ingress-Name': '$ingress_name',
+  'X-Service-Name': '$service_name',
+  'X-Service-Port': '$service_port',
+  Host: '$http_host',
+};
+
+/** Gives `result0` for responses that are not replaced. Without a default backend, it replaces the others itself. */
+export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean): Step[] {
+  if (hasBackend) return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }];
+  return errorCodes.map((status) => ({
+    when: [{ value: '$status', equals: String(status) }],
+    do: [{ respond: { status, body: `Error ${status}\n`, reason: '`custom-http-errors` replaces the response' } }],
+  }));
+}
+
+/** Turns the request into one for the default backend. */
+export function errorRequest({ errorCodes }: Readonly<Route>): Step[] {
+  const headers: Step = { do: Object.entries(errorHeaders).map(([name, value]) => requestHeader(name, value)) };
+  if (errorCodes.length === 0) return [headers];
+  return [headers, { when: [isListed(errorCodes)], do: [{ path: '/' }, { dropBody: true }] }];
+}
+
+function isListed(codes: readonly number[]): Condition {
+  return { value: '$status', matches: `^(?:${codes.join('|')})$` };
+}

@@ -1,0 +1,67 @@
+// Collects the filters and the flow of a pipeline. Consecutive steps share one Rewriter, because every node costs each request
+// some time.
+
+import { filterSchemas, type Step } from '#proxy/filters/schemas.ts';
+import type { Fields, FilterFields } from './route.ts';
+
+type Jumps = Record<string, string>;
+
+export class Flow {
+  private readonly filters: FilterFields[] = [];
+  private readonly nodes: { readonly filter: string; readonly jumpIf: Jumps }[] = [];
+  /** The last filter, if it is a Rewriter that further steps may join. */
+  private open: { readonly steps: Step[]; readonly jumpIf: Jumps } | null = null;
+  /** Names that jumps use for steps which are empty, and so mean the next node. */
+  private readonly skipped = new Map<string, number>();
+
+  /** `name` is only used if the steps get a filter of their own, as they do if an earlier node jumps to it. */
+  steps(name: string, all: readonly Step[], jumps: Jumps = {}): void {
+    const steps = all.filter((step) => step.do.length > 0);
+    const isTarget = this.nodes.some(({ jumpIf }) => Object.values(jumpIf).includes(name));
+    // Refusals of earlier steps must not take a jump that is meant for these.
+    if (isTarget || 'responded' in jumps) this.open = null;
+    if (steps.length === 0) {
+      this.skipped.set(name, this.nodes.length);
+      return;
+    }
+    if (this.open === null) {
+      const open = { steps: [], jumpIf: {} };
+      this.filter({ name, kind: 'Rewriter', steps: open.steps }, open.jumpIf);
+      this.open = open;
+    }
+    this.open.steps.push(...steps);
+    Object.assign(this.open.jumpIf, jumps);
+    // A result must only skip the steps that it came with.
+    if (steps.some((step) => step.do.some(({ result }) => result !== undefined))) this.open = null;
+  }
+
+  filter(fields: FilterFields, jumpIf: Jumps = {}): void {
+    this.filters.push(fields);
+    this.nodes.push({ filter: fields.name, jumpIf });
+    this.open = null;
+  }
+
+  /** Results of the filters so far that would end the flow lead to `target` instead. */
+  catchAll(target: string): void {
+    for (const [index, { jumpIf }] of this.nodes.entries()) {
+      for (const result of resultsOf(this.filters[index])) jumpIf[result] ??= target;
+    }
+  }
+
+  fields(): Fields {
+    const resolved = (target: string): string => {
+      const index = this.skipped.get(target);
+      return index === undefined ? target : (this.nodes[index]?.filter ?? 'END');
+    };
+    const flow = this.nodes.map(({ filter, jumpIf }) => ({
+      filter,
+      jumpIf: Object.fromEntries(Object.entries(jumpIf).map(([result, target]) => [result, resolved(target)])),
+    }));
+    return { filters: this.filters, flow };
+  }
+}
+
+/** The results with which a filter has answered or refused a request. */
+export function resultsOf(filter: FilterFields | undefined): string[] {
+  return (filterSchemas.get(filter?.kind ?? '')?.results ?? []).filter((result) => !/^result\d$/.test(result));
+}

@@ -1,0 +1,18 @@
+// Settings of the operator for Ingresses that were written for ingress-nginx.
+
+export interface NginxOptions {
+  /** The class of ingress-nginx whose Ingresses are served too; `` for none. */
+  readonly className: string;
+  /** Ingresses without a class belong to that class. */
+  readonly classless: boolean;
+  readonly snippets: boolean;
+  /** Options of the controller's ConfigMap. They only apply to Ingresses of `className`. */
+  readonly config: Readonly<Record<string, string>>;
+}
+
+export const noNginxClass: NginxOptions = { className: '', classless: false, snippets: false, config: {} };
+
+/** `stated`: the class in the field, else in the deprecated annotation. */
+export function isNginxClass({ className, classless }: NginxOptions, stated: string | null): boolean {
+  return className !== '' && (stated === null ? classless : stated === className);
+}

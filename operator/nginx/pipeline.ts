@@ -1,0 +1,129 @@
+// The pipeline of one path of an Ingress, in the order of nginx's phases:
+//
+//   entrance ─▶ server steps ─▶ steps, rewrite ─▶ limits ─▶ access ─▶ request headers ─┬─▶ proxy ──┬─▶ errors ─▶ default backend
+//                                                                                      └─▶ canary ─┘
+
+import type { Action, Step } from '#proxy/filters/schemas.ts';
+import { literal, variablesIn } from '#proxy/variables/text.ts';
+import { addAccess } from './access.ts';
+import { canaryChoice, canaryPool } from './features/canaries.ts';
+import { errorChoice, errorRequest } from './features/error-pages.ts';
+import { Flow } from './flow.ts';
+import { rewriteSteps } from './rewrite.ts';
+import type { Fields, FilterFields, Route } from './route.ts';
+import { type PlaceVariable, placeVariables } from './variables.ts';
+
+/** What a pipeline depends on besides its route. What the route does not need is left out, so that paths share pipelines. */
+export interface Place {
+  /** The path as a regular expression, if the route rewrites it or uses its groups. */
+  readonly pattern?: string | undefined;
+  /** A path without its trailing slash, which nginx redirects to the one with it. */
+  readonly folder?: string | undefined;
+  readonly www?: { readonly from: string; readonly to: string } | undefined;
+  readonly variables: Readonly<Partial<Record<PlaceVariable, string>>>;
+  /** False for requests to the host that no path matches. */
+  readonly matched: boolean;
+  /** Fields of pools, by the name of their Proxy filter. A backend that does not exist has none. */
+  readonly pools: { readonly proxy?: Fields; readonly canary?: Fields; readonly 'default-backend'?: Fields };
+  readonly canary?: Readonly<Route> | undefined;
+}
+
+export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
+  const flow = new Flow();
+  const constants = Object.entries(place.variables).map(([name, value]): Action => ({
+    set: { name, value: literal(value) },
+  }));
+  flow.steps('host', [{ do: constants }, ...wwwSteps(route, place)]);
+  for (const filter of route.entrance) flow.filter(filter);
+  flow.steps('server', route.serverSteps);
+  if (!place.matched) {
+    flow.steps('no-path', [{ do: [{ respond: { status: 404, reason: 'no path of the host matches' } }] }]);
+    return flow.fields();
+  }
+  flow.steps('rules', pathSteps(route, place));
+  for (const filter of route.limits) flow.filter(filter);
+  addAccess(flow, route, 'headers');
+  flow.steps('headers', [{ do: route.requestHeaders }]);
+  for (const filter of route.beforeProxy) flow.filter(filter);
+  addBackends(flow, route, place);
+  return { ...flow.fields(), resilience: route.resilience };
+}
+
+function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
+  const { proxy, canary, 'default-backend': fallback } = place.pools;
+  const hasErrors = route.errorCodes.length > 0;
+  const answered = hasErrors && route.interceptsErrors ? 'errors' : 'END';
+  const afterAnswer = { '': answered, failureCode: answered };
+  if (canary !== undefined && place.canary !== undefined) {
+    flow.steps('split', canaryChoice(route, place.canary), { result0: 'canary', '': 'proxy' });
+    const pool = { ...canary, ...canaryPool(route, place.canary) };
+    // A backend without endpoints gives `internalError`.
+    flow.filter(proxyFilter('canary', pool, route.proxy), { ...afterAnswer, internalError: 'proxy' });
+  }
+  const main = proxyFilter('proxy', { ...proxy, ...route.pool }, route.proxy);
+  if (proxy === undefined) {
+    const respond = { status: 503, reason: 'the backend of the path does not exist' };
+    flow.steps('proxy', [{ do: [{ respond }] }], fallback === undefined ? {} : { responded: 'error-request' });
+  } else if (fallback === undefined) flow.filter(main, hasErrors ? afterAnswer : {});
+  else flow.filter(main, { ...afterAnswer, internalError: 'error-request' });
+  if (hasErrors) {
+    flow.catchAll('errors');
+    flow.steps('errors', errorChoice(route, fallback !== undefined), { result0: 'END' });
+  }
+  if (fallback === undefined) return;
+  flow.steps('error-request', errorRequest(route));
+  flow.filter(proxyFilter('default-backend', fallback, {}));
+}
+
+function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {
+  return { name, kind: 'Proxy', ...fields, pools: [pool] };
+}
+
+function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Step[] {
+  if (www === undefined) return [];
+  const location = `$scheme://${www.to}$request_uri`;
+  return [{ when: [{ value: '$host', equals: www.from }], do: [{ respond: { status, location } }] }];
+}
+
+function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
+  const { rewriteTarget, redirect, steps } = route;
+  const all: Step[] = [{ do: route.responseHeaders }];
+  if (folder !== undefined) {
+    const respond = { status: 301, location: '$uri/$is_args$args' };
+    all.push({ when: [{ value: '$uri', equals: literal(folder) }], do: [{ respond }] });
+  }
+  if (pattern !== undefined && needsOf(route).groups) {
+    // The match provides `$1` to `$9`.
+    all.push({
+      when: [{ value: '$uri', matches: `(?i)^${pattern}` }],
+      do: [{ set: { name: 'path-matches', value: '1' } }],
+    });
+  }
+  all.push(...steps);
+  if (redirect !== null) return [...all, { do: [redirect] }];
+  if (pattern === undefined || rewriteTarget === '' || rewriteTarget === pattern) return all;
+  // Unless a step has changed the path, the router has matched it from its start, and an anchor makes matching faster.
+  const moves = [...route.serverSteps, ...steps].some((step) => step.do.some(({ path }) => path !== undefined));
+  return [...all, ...rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${pattern}`, replacement: rewriteTarget })];
+}
+
+export interface Needs {
+  /** Something other than the rewrite target uses the groups of the path. */
+  readonly groups: boolean;
+  readonly variables: readonly PlaceVariable[];
+}
+
+const needs = new WeakMap<object, Needs>();
+
+export function needsOf(route: Readonly<Route>): Needs {
+  const known = needs.get(route);
+  if (known !== undefined) return known;
+  const text = JSON.stringify([
+    { ...route, rewriteTarget: '' },
+    route.defaultBackend === '' ? [] : errorRequest(route),
+  ]);
+  const used = variablesIn(text + route.rewriteTarget);
+  const found = { groups: /\$\{?\d/.test(text), variables: placeVariables.filter((name) => used.includes(name)) };
+  needs.set(route, found);
+  return found;
+}

@@ -1,0 +1,101 @@
+// What the annotations of an Ingress say about each of its paths. Features fill it in, and pipeline.ts turns it into a
+// pipeline. The parts are listed in the order in which nginx applies them to a request.
+
+import type { Action, Step } from '#proxy/filters/schemas.ts';
+
+/** Fields as people write them in a Pipeline. */
+export type Fields = Record<string, unknown>;
+export type FilterFields = { name: string; kind: string } & Fields;
+
+/** Annotations that ingress-nginx applies to all Ingresses of a host. The first key names the group. */
+export interface HostSetting {
+  readonly keys: readonly [string, ...string[]];
+  readonly protects: boolean;
+}
+
+export interface Route {
+  // Routing.
+  /** All paths of the host are regular expressions. */
+  usesRegexp: boolean;
+  aliases: string[];
+  /** Status of the redirect between `www.host` and `host`; 0 for none. */
+  wwwRedirect: number;
+  /** Null leaves the default; `always` also redirects hosts without TLS. */
+  httpsRedirect: boolean | 'always' | null;
+  /** Bytes; 0 for no limit. */
+  maxBodySize: number;
+  hostSettings: HostSetting[];
+
+  /** Filters before everything else. */
+  entrance: FilterFields[];
+  /** These also see requests for the host that no path matches. */
+  serverSteps: Step[];
+  /** They apply to all responses from here on. */
+  responseHeaders: Action[];
+  steps: Step[];
+  /** Comes after `steps`, and is skipped if one of them gives a result. */
+  redirect: Action | null;
+  rewriteTarget: string;
+  limits: FilterFields[];
+  /** The first rule with the client's address decides. */
+  addressRules: { readonly allow: boolean; readonly networks: string[] }[];
+  authentication: FilterFields[];
+  /** One of the address rules and the filters of `authentication` is enough. */
+  satisfyAny: boolean;
+  requestHeaders: Action[];
+  /** Filters just before the Proxy, for example those that change the body of the response. */
+  beforeProxy: FilterFields[];
+
+  /** Fields of the Proxy filter, of its pool, and the policies that the pool names. */
+  proxy: Fields;
+  pool: Fields;
+  resilience: Fields[];
+  /** Name of the affinity cookie; `` without one. */
+  affinityCookie: string;
+  /** For a canary: steps that give `result0` for its requests. */
+  canary: { readonly steps: Step[]; readonly sticky: boolean } | null;
+  /** Name of the Service that answers for a backend without endpoints, and for `errorCodes`. */
+  defaultBackend: string;
+  errorCodes: number[];
+  /** Also responses of the backend with one of `errorCodes` are replaced. */
+  interceptsErrors: boolean;
+}
+
+export function emptyRoute(): Route {
+  return {
+    usesRegexp: false,
+    aliases: [],
+    wwwRedirect: 0,
+    httpsRedirect: null,
+    maxBodySize: 0,
+    hostSettings: [],
+    entrance: [],
+    serverSteps: [],
+    responseHeaders: [],
+    steps: [],
+    redirect: null,
+    rewriteTarget: '',
+    limits: [],
+    addressRules: [],
+    authentication: [],
+    satisfyAny: false,
+    requestHeaders: [],
+    beforeProxy: [],
+    proxy: {},
+    pool: {},
+    resilience: [],
+    affinityCookie: '',
+    canary: null,
+    defaultBackend: '',
+    errorCodes: [],
+    interceptsErrors: true,
+  };
+}
+
+export function requestHeader(name: string, value: string): Action {
+  return { requestHeader: { name, value } };
+}
+
+export function responseHeader(name: string, value: string): Action {
+  return { responseHeader: { name, value } };
+}

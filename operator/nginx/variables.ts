@@ -1,0 +1,37 @@
+// Variables in annotations. Most are those of the proxy; the rest describe the Ingress and are known at compile time.
+
+import { isBuiltIn, variablesIn } from '#proxy/variables/text.ts';
+import type { Keys } from './keys.ts';
+
+export const placeVariables = [
+  'namespace',
+  'ingress_name',
+  'service_name',
+  'service_port',
+  'location_path',
+  'proxy_upstream_name',
+  'proxy_host',
+] as const;
+
+export type PlaceVariable = (typeof placeVariables)[number];
+
+/** The first variable in `text` that neither exists nor is one of `own`. */
+export function unknownVariable(text: string, own: ReadonlySet<string> = new Set()): string | undefined {
+  return variablesIn(text).find(
+    (name) => !isBuiltIn(name) && !own.has(name) && !placeVariables.some((one) => one === name),
+  );
+}
+
+/** A value with variables, on one line. Snippets may define further variables. */
+export function textWithVariables(keys: Keys, key: string): string | undefined {
+  const text = keys.matching(key, /^.{1,4096}$/, 'one line of at most 4,096 characters');
+  const snippets = `${keys.text('configuration-snippet') ?? ''} ${keys.text('server-snippet') ?? ''}`;
+  const unknown = unknownVariable(text ?? '', new Set(variablesIn(snippets)));
+  if (unknown === undefined) return text;
+  keys.judge(
+    key,
+    'unsupported',
+    `there is no variable \`$${unknown.slice(0, 80)}\`; use one that the README of the Rewriter filter lists`,
+  );
+  return undefined;
+}

@@ -1,0 +1,94 @@
+// The door for annotations of ingress-nginx: selects those that count for an Ingress, and reports their verdicts as findings.
+
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import type { Annotations, Verdict } from '#operator/nginx/keys.ts';
+import { isNginxClass, type NginxOptions } from '#operator/nginx/options.ts';
+import { translate, type Translation } from '#operator/nginx/translate.ts';
+import { closes, type Finding } from './finding.ts';
+import { ignoredAnnotations, ingressPrefix } from './ingress-annotations.ts';
+
+/** Returns null for an Ingress that has nothing to do with ingress-nginx. */
+export function readNginx(
+  annotations: Annotations,
+  className: string | null,
+  options: NginxOptions,
+): Translation | null {
+  const ofClass = isNginxClass(options, className);
+  if (!ofClass && annotations[`${ingressPrefix}ignore-foreign`] === 'true') return null;
+  const ignored = ignoredAnnotations(annotations);
+  const stated = Object.keys(annotations)
+    .filter((name) => name.startsWith(nginxPrefix) && !ignored.has(name) && !isReplaced(name, annotations))
+    .toSorted()
+    .map((name) => [name.slice(nginxPrefix.length), annotations[name] ?? ''] as const);
+  if (stated.length === 0 && !ofClass) return null;
+  return translate(Object.fromEntries(stated), { options, isNginxClass: ofClass });
+}
+
+/** Our own annotations that take precedence over one of ingress-nginx. */
+const replacements: ReadonlyMap<string, string> = new Map([
+  [`${nginxPrefix}rewrite-target`, `${ingressPrefix}rewrite-target`],
+  [`${nginxPrefix}use-regex`, `${ingressPrefix}rewrite-target`],
+  [`${nginxPrefix}ssl-redirect`, `${ingressPrefix}ssl-redirect`],
+  [`${nginxPrefix}force-ssl-redirect`, `${ingressPrefix}ssl-redirect`],
+  [`${nginxPrefix}proxy-read-timeout`, `${ingressPrefix}proxy-timeout`],
+  [`${nginxPrefix}load-balance`, `${ingressPrefix}proxy-load-balance`],
+]);
+
+function isReplaced(name: string, annotations: Annotations): boolean {
+  const own = replacements.get(name);
+  return own !== undefined && annotations[own] !== undefined;
+}
+
+export function replacedFindings(annotations: Annotations): Finding[] {
+  if (annotations[`${ingressPrefix}ignore-foreign`] === 'true') return [];
+  return Object.keys(annotations)
+    .filter((name) => isReplaced(name, annotations))
+    .toSorted()
+    .map((name) => {
+      const message = `\`${replacements.get(name)}\` takes precedence`;
+      return findingOf({ key: name.slice(nginxPrefix.length), verdict: 'meaningless', message, closes: false });
+    });
+}
+
+const known = new WeakMap<Translation, readonly Finding[]>();
+
+/** One finding lists the keys that work; every other verdict has its own. */
+export function nginxFindings(translation: Translation): readonly Finding[] {
+  let findings = known.get(translation);
+  if (findings !== undefined) return findings;
+  const { verdicts } = translation;
+  const working = verdicts.flatMap(({ key, verdict }) => (verdict === 'works' ? [key] : []));
+  findings = verdicts.filter(({ verdict }) => verdict !== 'works').map(findingOf);
+  if (working.length > 0) {
+    const message = `${working.join(', ')} ${working.length === 1 ? 'works' : 'work'} as in ingress-nginx`;
+    findings = [...findings, { code: 'AnnotationsWork', path: ['metadata', 'annotations'], message }];
+  }
+  known.set(translation, findings);
+  return findings;
+}
+
+export function nginxPath(key: string): Finding['path'] {
+  return ['metadata', 'annotations', nginxPrefix + key];
+}
+
+export function findingOf(verdict: Verdict): Finding {
+  const { key, message, code } = verdict;
+  const path = nginxPath(key);
+  if (code !== undefined) return { code, path, message };
+  if (verdict.verdict === 'differs')
+    return { code: 'AnnotationDiffers', path, message: `works differently: ${message}` };
+  if (verdict.verdict === 'meaningless')
+    return { code: 'AnnotationWithoutMeaning', path, message: `has no meaning here: ${message}` };
+  if (verdict.verdict === 'invalid') {
+    return verdict.closes
+      ? { code: 'InvalidAnnotation', path, message: `${message}; it restricts access${closes.paths}` }
+      : { code: 'AnnotationNotApplied', path, message: `${message}; the paths are served without it` };
+  }
+  if (!verdict.closes) return { code: 'AnnotationNotApplied', path, message: `is not supported: ${message}` };
+  const otherwise = `if the paths are protected in another way, set \`${ingressPrefix}ignore: ${key.slice(0, 80)}\``;
+  return {
+    code: 'ForeignProtection',
+    path,
+    message: `restricts access and is not supported${closes.paths}: ${message}; ${otherwise}`,
+  };
+}
