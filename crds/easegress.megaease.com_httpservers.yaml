@@ -1156,6 +1156,12 @@ spec:
                                       format: int32
                                       minimum: 1
                                       maximum: 1000
+                                    pass:
+                                      type: integer
+                                      description: Replaces `passes`; Easegress's manual uses this name.
+                                      format: int32
+                                      minimum: 1
+                                      maximum: 1000
                                     port:
                                       type: integer
                                       description: 'Port to check. Default: the port of the server.'

@@ -20,6 +20,8 @@ import { mostBytes } from '#proxy/process/memory-room.ts';
 import { defaultMaxBody } from '#proxy/requests/request-run.ts';
 import { proxySettingsSchema } from '#proxy/settings.ts';
 import { connectTimeoutMs } from '#proxy/upstream/connect.ts';
+import { concurrentChecks } from '#proxy/upstream/health-checker.ts';
+import { checkedBodyBytes } from '#proxy/upstream/health-probe.ts';
 import { freelyKept, mostKept } from '#proxy/upstream/idle.ts';
 import { idleTimeoutMs } from '#proxy/upstream/pool.ts';
 import { webhookBounds } from '#operator/admission/server.ts';
@@ -156,7 +158,7 @@ function requests(): Row[] {
     [
       'idle timeout while streaming a response',
       time(flags.upstreamIdle),
-      '`--upstream-idle`',
+      '`--upstream-idle`, `idleTimeout` of a pool',
       'the response is aborted; `easegress_upstream_stalled_answers_total`',
     ],
     [
@@ -238,9 +240,12 @@ function connections(): Row[] {
     [
       'time to connect to an upstream server',
       time(connectTimeoutMs),
-      none,
+      '`connectTimeout` of a pool',
       `the next server is tried, then ${refused('ConnectTimeout')}`,
     ],
+    ['requests in progress at a pool', 'unlimited', '`maxConcurrentRequests` of a pool', refused('PoolFull')],
+    ['health checks in progress for a pool', String(concurrentChecks), none, 'further checks wait'],
+    ['response body that a health check reads', `${checkedBodyBytes / 1024} KiB`, none, 'the rest is ignored'],
     [
       'idle timeout of upstream connections',
       `${time(idleTimeoutMs)}, or 1 s less than the server's own timeout, if known from \`Keep-Alive: timeout=\` or earlier connections`,

@@ -24,6 +24,15 @@ export function balancingOf(pool: Pool, warn: Warn): Balancing {
   if (hashKey !== undefined && policy !== 'consistentHash') {
     warn('loadBalance.hashKey', `policy \`${policy}\` does not use \`hashKey\`; set \`policy: consistentHash\``);
   }
+  if (outliers !== null && hasOneAddress(pool)) {
+    warn(
+      'outlierDetection',
+      'the only server of a pool is never ejected; add a server, or use a `CircuitBreaker` policy',
+    );
+  }
+  if (pool.serviceScheme !== undefined && pool.service === undefined) {
+    warn('serviceScheme', 'the pool has no `service`; put the scheme in the URLs of `servers`');
+  }
   return {
     balancer: basicPolicy(policy),
     ...(selection === null ? {} : { selection }),
@@ -31,6 +40,13 @@ export function balancingOf(pool: Pool, warn: Warn): Balancing {
     ...(slowStart === 0 ? {} : { slowStart }),
     ...(outliers === null ? {} : { outliers }),
   };
+}
+
+/** Only known for a URL with an IP address. */
+function hasOneAddress({ servers, service }: Pool): boolean {
+  return (
+    service === undefined && servers.length === 1 && /^\w+:\/\/(?:\[|[\d.]+(?:[:/]|$))/.test(servers[0]?.url ?? '')
+  );
 }
 
 /** The closest policy that proxies without `selection` know. */

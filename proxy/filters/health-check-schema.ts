@@ -44,6 +44,7 @@ export const anyHealthCheckSchema = z.strictObject({
   timeout: durationField('Timeout of a check.').default('3s'),
   fails: integer('Consecutive failures after which a server is unhealthy.', 1, 1000).default(1),
   passes: integer('Consecutive successes after which it is healthy again.', 1, 1000).default(1),
+  pass: integer("Replaces `passes`; Easegress's manual uses this name.", 1, 1000).optional(),
   ...requestSchema.shape,
   http: requestSchema.meta({ description: 'Checks with a plain request. With `ws`, both must pass.' }).optional(),
   ws: requestSchema.meta({ description: 'Checks with a WebSocket handshake.' }).optional(),
@@ -54,7 +55,7 @@ export const anyHealthCheckSchema = z.strictObject({
 });
 
 const described = { description: 'Active health checks.' };
-const timing = { interval: true, timeout: true, fails: true, passes: true } as const;
+const timing = { interval: true, timeout: true, fails: true, passes: true, pass: true } as const;
 
 export const healthCheckSchema = anyHealthCheckSchema.omit({ http: true, ws: true }).meta(described);
 export const webSocketHealthCheckSchema = anyHealthCheckSchema

@@ -75,3 +75,8 @@ describe('weighted random', () => {
     expect(Math.abs((counts.get('t2') ?? 0) - 3000)).toBeLessThan(150);
   });
 });
+
+it.each(['weightedRoundRobin', 'leastRequest'] as const)('%s interleaves idle targets by their weights', (policy) => {
+  const balancer = createBalancer(policy, targets(5, 1, 1, 0), { random: seeded(), position: 0 });
+  expect(Array.from({ length: 14 }, () => balancer.pick(request)?.name[1]).join('')).toBe('0010200'.repeat(2));
+});

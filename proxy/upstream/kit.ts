@@ -16,25 +16,25 @@ export interface UpstreamKit extends Clock {
   /** [0, 1). */
   random(): number;
   readonly connectPolicy: ConnectPolicy;
-  /** Of all upstreams together; none = each by itself. */
+  /** Limits the idle connections of all upstreams together. */
   readonly idle?: IdleConnections;
-  /** Milliseconds without a byte of an answer's body; 0 or none = any time. */
+  /** Idle timeout of response bodies; 0 or absent disables it. */
   readonly bodyIdleMs?: number;
-  /** An answer was broken off for that. */
+  /** A response was aborted by its idle timeout. */
   readonly onStalled?: () => void;
-  /** Milliseconds without a byte until an answer's head, after its endpoint was withdrawn; 0 = any time, none = 30 s. */
+  /** How long to wait for a response from a withdrawn endpoint; 0 disables it. Default: 30 s. */
   readonly withdrawnMs?: number;
   /** Index of the data thread. */
   readonly thread?: number;
   /** This thread has ejected an endpoint. */
   readonly onEjected?: (upstream: string, ejection: Ejection) => void;
-  /** None = of this thread alone. */
+  /** Without it, counters are not shared between threads. */
   readonly common?: SharedCounters;
-  /** None = the upstream has its own. */
+  /** Without it, the upstream creates its own queues. */
   readonly shared?: UpstreamQueues;
 }
 
-/** What all upstreams of a thread may share: each is a queue of deadlines of one length. */
+/** Shared by the upstreams of a thread. Each queue holds deadlines of one length. */
 export interface UpstreamQueues {
   readonly connect: ConnectKit;
   readonly stalls: DeadlineQueue | null;

@@ -10,7 +10,7 @@ import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { type NamedTarget, Rendezvous } from './hashing.ts';
 import type { UpstreamRequest } from './upstream.ts';
 
-export const serversPerCookie = 8;
+const serversPerCookie = 8;
 /** Random keys to try when a session moves to a given server. If none fits, the next response tries again. */
 const keyAttempts = 64;
 const digestForm = /^[0-9a-f]{16}$/;

@@ -28,6 +28,8 @@ export class Target implements Destination, BalancerTarget {
   readonly upgrades: boolean;
   /** Requests in progress. Only pools with a selector count them. */
   load: { active: number } | null = null;
+  /** Stands for one address of a name. */
+  private isAddress = false;
   private turn = 0;
   /** By index of the pool; null = none has refused yet. */
   private avoidUntil: number[] | null = null;
@@ -49,7 +51,18 @@ export class Target implements Destination, BalancerTarget {
 
   /** Identifies the server in hashes and cookies. */
   get id(): string {
-    return this.ownHost + this.pathPrefix;
+    return (this.isAddress ? (this.pools[0]?.endpoint ?? '') : this.ownHost) + this.pathPrefix;
+  }
+
+  /** One target for each address, in an order that does not depend on DNS. */
+  split(): Target[] {
+    return this.pools
+      .toSorted((a, b) => (a.endpoint < b.endpoint ? -1 : 1))
+      .map((pool) => {
+        const target = this.with(pool);
+        target.isAddress = true;
+        return target;
+      });
   }
 
   /** The same server with other connections. */

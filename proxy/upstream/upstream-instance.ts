@@ -366,7 +366,9 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     for (const [key, { pool }] of former) if (!used.has(key)) pool.drain();
     // Copies have no room to grow.
     this.pools = Array.from(used.values());
-    this.targets = targets.slice();
+    // Behind a single name, such as a headless Service, sessions and hashes have to tell the addresses apart.
+    const splits = this.selector !== null && this.content.servers.length === 1 && this.content.endpoints === null;
+    this.targets = splits ? targets.flatMap((target) => target.split()) : targets.slice();
     this.logins?.follow(this.targets);
     // Where others take part beside the Service, the balancer of the pool decides.
     const byClient = this.endpoints?.affinity === 'client' && this.content.servers.length === 0;

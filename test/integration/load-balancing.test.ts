@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -159,6 +160,34 @@ describe('health checks', () => {
   });
 });
 
+describe('the sample', () => {
+  async function serveSample(file: string) {
+    const [a, b] = [await backend('a'), await backend('b')];
+    const ports: Record<string, number> = { 8080: port, 9001: a.port, 9002: b.port };
+    const text = readFileSync(new URL(`../../config/samples/${file}`, import.meta.url), 'utf8')
+      .replace('  port: 8080', '  address: 127.0.0.1\n$&')
+      .replaceAll('.localhost', '.test');
+    await world.write(
+      'pool.yaml',
+      text.replace(/8080|900[12]/g, (found) => String(ports[found])),
+    );
+    return b;
+  }
+
+  it('of sticky sessions spreads new clients and keeps known ones', async () => {
+    await serveSample('sticky-sessions.yaml');
+    const first = await ask('sticky');
+    expect(await bodies('sticky')).toEqual(['a', 'b']);
+    expect(await bodies('sticky', cookieOf(first))).toEqual([first.body]);
+  });
+
+  it('of health checks notices a broken server before any client does', async () => {
+    (await serveSample('health-checks.yaml')).act = broken;
+    await eventually(async () => expect(await states()).toContain('unhealthy'));
+    for (let i = 0; i < 8; i++) expect((await ask('health')).body).toBe('a');
+  });
+});
+
 it('ejects a server in all threads, says why, and remembers it over a change', async () => {
   const [a, b] = [await backend('a'), await backend('b')];
   b.act = broken;
@@ -179,6 +208,8 @@ it.each([
     'loadBalance.stickySession.lbCookieName',
     { loadBalance: { stickySession: { mode: 'DurationBased', lbCookieName: 'a;b' } } },
   ],
+  ['outlierDetection', { outlierDetection: {} }],
+  ['serviceScheme', { serviceScheme: 'https' }],
   ['loadBalance.slowStart', { loadBalance: { policy: 'ipHash', slowStart: '1m' } }],
   ['healthCheck.headers', { healthCheck: { headers: { a: 'b\r\nc: d' } } }],
   ['healthCheck.match.statusCodes', { healthCheck: { match: { statusCodes: [[299, 200]] } } }],

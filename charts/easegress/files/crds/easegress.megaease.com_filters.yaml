@@ -568,6 +568,10 @@ spec:
                             type: integer
                             description: Consecutive successes after which it is healthy again.
                             format: int32
+                          pass:
+                            type: integer
+                            description: Replaces `passes`; Easegress's manual uses this name.
+                            format: int32
                           port:
                             type: integer
                             description: 'Port to check. Default: the port of the server.'
@@ -1731,6 +1735,10 @@ spec:
                         passes:
                           type: integer
                           description: Consecutive successes after which it is healthy again.
+                          format: int32
+                        pass:
+                          type: integer
+                          description: Replaces `passes`; Easegress's manual uses this name.
                           format: int32
                         port:
                           type: integer
