@@ -5,6 +5,8 @@ import { maxStates } from '#proxy/contract/live-state.ts';
 import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { maxRegoBytes, regoTimeoutMs } from '#operator/sources/rego/opa-build.ts';
+import { maxEncoderStreams } from '#proxy/compression/compressed-body.ts';
+import { mirrorLimits } from '#proxy/filters/proxy/mirror.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
 import { maxUntaken } from '#proxy/http2/connection.ts';
@@ -286,6 +288,18 @@ function processes(): Row[] {
       `${flags.memoryShare} %`,
       '`--memory-share`',
       `requests of this address get ${refused('Overloaded')}; \`easegress_shed_total{what="address"}\``,
+    ],
+    [
+      'responses being compressed with brotli or zstd, per data thread',
+      count(maxEncoderStreams),
+      none,
+      'gzip is used; filter event `encoders_exhausted`',
+    ],
+    [
+      'mirrored requests in progress per filter and data thread; unread body and duration of each',
+      `${mirrorLimits.requests}; ${size(mirrorLimits.backlog)}, ${time(mirrorLimits.time)}`,
+      none,
+      'the copy is dropped; filter event `mirror_dropped`',
     ],
     [
       'names with their own metrics',

@@ -3,14 +3,17 @@
 // it could allow more than intended. Paths that use it answer 503.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { PoolUse } from '#proxy/contract/filter-schema.ts';
 import type { PipelineContent } from '#proxy/contract/units.ts';
 import { filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
+import { addAll } from '#proxy/primitives/add-all.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline.ts';
 import { emit, type Output, sameOutput, type Source } from './emit.ts';
 import { compileFlow } from './flow.ts';
 import type { CellKind, Reader } from './graph.ts';
 import { objects, type Parsed } from './inputs.ts';
+import { policyWarnings } from './policy-warnings.ts';
 import { filterNamed, type Place, type ServiceReference } from './references.ts';
 import type { CompiledUnit } from './result.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
@@ -229,6 +232,7 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
   const diagnostics: Diagnostic[] = [];
   const results = new Map<string, readonly string[] | null>();
   const sources: [Source, ...Source[]] = input.coSource === undefined ? [source] : [source, input.coSource];
+  const pools = spec.filters.map((): readonly PoolUse[] | null => null);
   let incomplete = false;
   spec.filters.forEach((entry, index) => {
     const place = { object, path: `${path}.filters[${index}]` };
@@ -253,6 +257,7 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
       results.set(entry.name, null);
       return;
     }
+    pools[index] = filter.schema.pools?.(filter.spec) ?? [];
     if (filter.from !== null) sources.push(filter.from);
     results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
     const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
@@ -279,6 +284,7 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
   });
   const flow = compileFlow(spec.flow, results, { object, path: `${path}.flow` });
   diagnostics.push(...flow.diagnostics);
+  addAll(diagnostics, policyWarnings(spec.resilience, pools, { object, path }));
   if (
     spec.refused ||
     incomplete ||

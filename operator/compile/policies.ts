@@ -1,4 +1,4 @@
-// What the resilience policies that a pool names say in its upstream unit.
+// Compiles the resilience policies that a pool names into fields of its upstream unit.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { rateOf, type Pool } from '#proxy/filters/schemas.ts';
@@ -8,13 +8,13 @@ import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
 type Kind = ResiliencePolicy['kind'];
 type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;
 
-/** Nothing for a pool without policies. Names that lead nowhere are reported elsewhere. */
+/** Unknown names are skipped; upstreams.ts reports them. */
 export function policiesOf(
   pool: Pool,
   policies: readonly ResiliencePolicy[],
 ): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit' | 'rate'> {
   const named = <K extends Kind>(kind: K, name: string | undefined): PolicyOf<K> | undefined =>
-    policies.find((policy): policy is PolicyOf<K> => policy.kind === kind && policy.name === name);
+    policyNamed(policies, kind, name);
   const retry = named('Retry', pool.retryPolicy);
   const breaker = named('CircuitBreaker', pool.circuitBreakerPolicy);
   const rate = named('RateLimiter', pool.rateLimiterPolicy);
@@ -24,10 +24,18 @@ export function policiesOf(
   const { failureCodes: codes = [] } = pool as Partial<Pool>;
   return {
     ...(retry === undefined ? {} : { retry: retryOf(retry, codes) }),
-    ...(breaker === undefined ? {} : { breaker: breakerOf(breaker, codes) }),
+    ...(breaker === undefined || breaker.mode === 'DISABLED' ? {} : { breaker: breakerOf(breaker, codes) }),
     ...(timeLimit === 0 ? {} : { timeLimit }),
     ...(rate === undefined ? {} : { rate: rateOf(rate) }),
   };
+}
+
+export function policyNamed<K extends Kind>(
+  policies: readonly ResiliencePolicy[],
+  kind: K,
+  name: string | undefined,
+): PolicyOf<K> | undefined {
+  return policies.find((policy): policy is PolicyOf<K> => policy.kind === kind && policy.name === name);
 }
 
 function retryOf(policy: PolicyOf<'Retry'>, codes: number[]): NonNullable<UpstreamContent['retry']> {
@@ -50,6 +58,11 @@ function breakerOf(policy: PolicyOf<'CircuitBreaker'>, codes: number[]): NonNull
     slowRate: policy.slowCallRateThreshold,
     slowMs: durationMs(policy.slowCallDurationThreshold),
     openMs: durationMs(policy.waitDurationInOpenState),
+    ...(policy.maxWaitDurationInOpenState === undefined
+      ? {}
+      : { maxOpenMs: durationMs(policy.maxWaitDurationInOpenState) }),
+    ...(policy.mode === 'FORCED_OPEN' ? { mode: 'forcedOpen' } : {}),
+    ...(policy.mode === 'METRICS_ONLY' ? { mode: 'metricsOnly' } : {}),
     trials: policy.permittedNumberOfCallsInHalfOpenState,
     trialMs: durationMs(policy.maxWaitDurationInHalfOpenState),
     codes,

@@ -52,6 +52,13 @@ const circuitBreakerSchema = z.strictObject({
     '0s',
   ),
   waitDurationInOpenState: durationField('How long the circuit stays open before trial calls.').default('1m'),
+  maxWaitDurationInOpenState: durationField(
+    'If set, the open time is multiplied by 1.5 each time the trial calls fail, up to this duration.',
+  ).optional(),
+  mode: z
+    .enum(['ENABLED', 'METRICS_ONLY', 'FORCED_OPEN', 'DISABLED'])
+    .meta({ description: '`METRICS_ONLY` reports states but refuses no request. `FORCED_OPEN` refuses all requests.' })
+    .default('ENABLED'),
 });
 
 const timeLimiterSchema = z.strictObject({

@@ -5,6 +5,7 @@
 import { poolDiagnostics } from './pool-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
 import { nginxDiagnostics } from './nginx-diagnostics.ts';
+import { resilienceDiagnostics } from './resilience-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
 import { valueDiagnostics } from './value-diagnostics.ts';
 import type { Origin } from './units.ts';
@@ -216,12 +217,7 @@ export const diagnosticCodes = {
     cause: '`filterRef` names a Filter that does not exist in this namespace or was refused.',
     remedy: 'Create or correct the Filter, or correct the name.',
   },
-  UnknownPolicy: {
-    severity: 'error',
-    title: 'Resilience policy not found',
-    cause: 'A pool names a policy that is not in `resilience` of the pipeline, or is of another kind.',
-    remedy: 'Add the policy, or correct the name.',
-  },
+  ...resilienceDiagnostics,
   // ── references ──
   PipelineNotFound: {
     severity: 'error',

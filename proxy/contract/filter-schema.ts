@@ -14,6 +14,8 @@ export interface PoolUse {
   readonly verifies?: true;
   /** Maximum number of redirects that the pool follows. */
   readonly redirects?: number;
+  /** Fields that name a policy and were removed from `pool`, because a pool of this role has none. */
+  readonly ignoredPolicies?: readonly string[];
 }
 
 /** A field whose machinery is not built. A protecting one makes the object refused instead of served without it. */

@@ -285,6 +285,9 @@ const upstreamBreaker = z.strictObject({
   slowRate: z.number().int().min(1).max(100),
   slowMs: ms,
   openMs: ms,
+  /** `openMs` grows up to this while trial calls fail. */
+  maxOpenMs: ms.optional().meta({ since: 12 }),
+  mode: z.enum(['metricsOnly', 'forcedOpen']).optional().meta({ since: 12, protects: true }),
   /** Calls that are let through afterwards, and by which it closes or opens again. */
   trials: z.number().int().min(1),
   /** Until they are done; 0 = any time. */

@@ -44,6 +44,10 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
     },
     () => ofListeners(runtime, figure.inFlight),
   );
+  metrics.gauge(
+    { name: 'easegress_upstream_breaker_state', help: 'State of the circuit breaker: 0 closed, 1 open, 2 half-open.' },
+    () => runtime.breakers.samples(),
+  );
   metrics.gauge({ name: 'easegress_upstream_idle_connections', help: 'Idle connections to upstream servers.' }, () =>
     series.threadTotal(threadCell.idleConnections),
   );

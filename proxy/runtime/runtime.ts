@@ -22,6 +22,7 @@ import { addressText, mayHeal } from '#proxy/threads/bind-rejection.ts';
 import { Addresses } from './addresses.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet.ts';
+import { Breakers } from './breakers.ts';
 import { FilterEvents } from './filter-events.ts';
 import { LiveStates } from './live-states.ts';
 import { NamesInUse } from './names.ts';
@@ -72,6 +73,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly states: LiveStates;
   readonly threads: ThreadGroup;
   readonly memory: SharedMemory;
+  readonly breakers: Breakers;
   readonly pools: PoolMonitor;
   /** What became of the units on disk; null = none are kept. */
   readonly disk: JournalFigures | null;
@@ -109,6 +111,7 @@ class MainRuntime implements Runtime {
   readonly fleet: Fleet;
   readonly threads: ThreadGroup;
   readonly memory: SharedMemory;
+  readonly breakers: Breakers;
   readonly pools: PoolMonitor;
   private readonly settings: RuntimeSettings;
   private readonly kit: RuntimeKit;
@@ -148,6 +151,7 @@ class MainRuntime implements Runtime {
       this.pools.namesResolved(names);
     });
     this.threads = kit.threads((index) => this.fullStep(index), this.memory, this.pools);
+    this.breakers = new Breakers(this.memory.arena);
     this.events = new FilterEvents(kit.series);
     const { addresses, names, resolver, events, memory } = this;
     this.planKit = { addresses, names, resolver, series: kit.series, events, memory, timer: kit.timer };
@@ -324,6 +328,7 @@ class MainRuntime implements Runtime {
     const { version, removes } = change;
     this.journal?.append({ version: this.units.lastGoodVersion, upserts: accepted, removes });
     this.names.settle(accepted, removes, this.resolver);
+    this.breakers.settle(accepted, removes);
     this.events.settle(accepted, removes);
     this.pools.apply({ upserts: accepted, removes });
     for (const unit of accepted) this.tellOpen(unit);

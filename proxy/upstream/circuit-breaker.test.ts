@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { breakerState } from './breaker-state.ts';
 import { type BreakerPolicy, breakerWords, CircuitBreaker, notPermitted } from './circuit-breaker.ts';
 
 const defaults: BreakerPolicy = {
@@ -107,6 +108,29 @@ describe('an open circuit', () => {
     circuit.now += 5000;
     expect(circuit.run(calls)).toBe(state);
     if (state === 'closed') expect(circuit.run('E')).toBe('closed');
+  });
+
+  it('stays open longer after each failed trial, up to the maximum, until it has closed', () => {
+    const circuit = opened({ maxOpenMs: 10_000 });
+    const waits = ['EEEE', 'EEEE', 'SSSSEE'].map((calls) => {
+      circuit.now += circuit.breaker.openFor(circuit.now) - 1;
+      expect([circuit.acquire(1), circuit.run(calls)]).toEqual(['F', 'open']);
+      return circuit.breaker.openFor(circuit.now);
+    });
+    expect(waits).toEqual([7500, 10_000, 5000]);
+  });
+
+  it('says why it is open, and for how long', () => {
+    const circuit = opened({ slowMs: 100 });
+    const state = () => breakerState(circuit.other(), circuit.now);
+    expect(state()).toMatchObject({ state: 'open', forMs: 5000, reason: '2 of 2 calls failed (threshold 50%)' });
+    circuit.now += 5000;
+    expect(state()?.state).toBe('half-open');
+    circuit.run('SSSS', 100);
+    expect(state()?.reason).toBe('4 of 4 trial calls took 100 ms or more (threshold 100%)');
+    circuit.now += 5000;
+    circuit.run('SSSS');
+    expect(state()).toBeNull();
   });
 
   it('takes back the permit of a trial call that says nothing', () => {

@@ -5,10 +5,11 @@
 //                                                  ▲                                 └─ bad, or not done in time ─┐
 //                                                  └──────────────────────────────────────────────────────────────┘
 //
-//   words: lock · id · since (s, ms) · permits · total · failures · slow · next  |  the window
+//   words: lock · id · since (s, ms) · openings · cause (3) · permits · total · failures · slow · next  |  the window
 //   window: two bits for each of the last calls, or (second, total, failures, slow) for each of the last seconds
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
+import { canonicalJson } from '#proxy/primitives/canonical.ts';
 
 export type BreakerPolicy = NonNullable<UpstreamContent['breaker']>;
 
@@ -17,12 +18,16 @@ const word = {
   id: 1,
   seconds: 2,
   ms: 3,
-  permits: 4,
-  total: 5,
-  failures: 6,
-  slow: 7,
-  next: 8,
-  window: 9,
+  /** How often it has opened since it was last closed. */
+  openings: 4,
+  /** Total, failures and slow calls when it last opened. */
+  cause: 5,
+  permits: 8,
+  total: 9,
+  failures: 10,
+  slow: 11,
+  next: 12,
+  window: 13,
 } as const;
 const bucketWords = 4;
 /** In longer windows a bucket stands for more than a second. */
@@ -33,7 +38,7 @@ const lockPatienceMs = 100;
 /** The low bits of the id. The others change with every change of state. */
 const state = { closed: 0, open: 1, halfOpen: 2 } as const;
 type State = keyof typeof state;
-const names: readonly State[] = ['closed', 'open', 'halfOpen'];
+export const breakerStates: readonly State[] = ['closed', 'open', 'halfOpen'];
 const oneChange = 4;
 
 /** What acquire() returns instead of a permit. */
@@ -43,14 +48,28 @@ export function breakerWords({ window, size }: BreakerPolicy): number {
   return word.window + (window === 'calls' ? Math.ceil(size / 16) : Math.min(size, mostBuckets) * bucketWords);
 }
 
+/** The key contains the policy, so the state survives all other changes of the upstream. */
+export function sharedBreaker(
+  upstream: string,
+  policy: BreakerPolicy,
+  memory: { counters(key: string, slots: number): Int32Array },
+): CircuitBreaker {
+  return new CircuitBreaker(
+    policy,
+    memory.counters(`breaker ${upstream} ${canonicalJson(policy)}`, breakerWords(policy)),
+  );
+}
+
 export class CircuitBreaker {
-  private readonly policy: BreakerPolicy;
+  readonly policy: BreakerPolicy;
+  /** Called in the thread that changes the state. */
+  onChange: ((to: State) => void) | null = null;
   private readonly words: Int32Array;
   private readonly minimum: number;
   private readonly buckets: number;
   private readonly bucketMs: number;
 
-  /** `words` are breakerWords() many, at first zeros. */
+  /** `words` has the length breakerWords() and is initially zero. */
   constructor(policy: BreakerPolicy, words: Int32Array) {
     this.policy = policy;
     this.words = words;
@@ -60,16 +79,32 @@ export class CircuitBreaker {
   }
 
   get state(): State {
-    return names[Atomics.load(this.words, word.id) & 3] ?? 'closed';
+    if (this.policy.mode === 'forcedOpen') return 'open';
+    return breakerStates[Atomics.load(this.words, word.id) & 3] ?? 'closed';
+  }
+
+  /** The counts that last opened the circuit. */
+  get opening(): Readonly<Record<'total' | 'failures' | 'slow' | 'times', number>> {
+    const [total = 0, failures = 0, slow = 0] = this.words.subarray(word.cause);
+    return { total, failures, slow, times: this.at(word.openings) };
+  }
+
+  /** Milliseconds until an open circuit allows trial calls. */
+  openFor(now: number): number {
+    if (this.state !== 'open') return 0;
+    const { openMs, maxOpenMs = 0 } = this.policy;
+    const grown = openMs * 1.5 ** Math.min(this.at(word.openings) - 1, 100);
+    return Math.max(0, this.since + Math.max(openMs, Math.min(grown, maxOpenMs)) - now);
   }
 
   /** A permit, to be given back by record() or release(). `now` is the same in all threads. */
   acquire(now: number): number {
+    if (this.policy.mode === 'forcedOpen') return notPermitted;
     const id = Atomics.load(this.words, word.id);
     return (id & 3) === state.closed ? id : this.locked(() => this.tryOut(now));
   }
 
-  /** The call is over. Calls that began in an earlier state count no more. */
+  /** Records a finished call. Calls that started in an earlier state are ignored. */
   record(permit: number, call: { readonly failed: boolean; readonly ms: number }, now: number): void {
     const slow = call.ms >= this.policy.slowMs;
     this.locked(() => {
@@ -85,7 +120,7 @@ export class CircuitBreaker {
     });
   }
 
-  /** The call says nothing of the server: its client has left, for one. */
+  /** Returns the permit of a call that is neither a success nor a failure, such as one whose client disconnected. */
   release(permit: number): void {
     if ((permit & 3) !== state.halfOpen) return;
     this.locked(() => {
@@ -95,17 +130,16 @@ export class CircuitBreaker {
 
   private tryOut(now: number): number {
     const { words, policy } = this;
-    const since = (): number => this.at(word.seconds) * 1000 + this.at(word.ms);
-    if (this.state === 'halfOpen' && policy.trialMs > 0 && now - since() >= policy.trialMs) {
-      this.change('open', since() + policy.trialMs);
+    if (this.state === 'halfOpen' && policy.trialMs > 0 && now - this.since >= policy.trialMs) {
+      this.change('open', this.since + policy.trialMs);
     }
     if (this.state === 'open') {
-      if (now - since() < policy.openMs) return notPermitted;
+      if (this.openFor(now) > 0) return notPermitted;
       this.change('halfOpen', now);
     }
     if (this.state === 'halfOpen') {
       if (this.at(word.permits) >= policy.trials) {
-        if (now - since() < Math.max(policy.openMs, 1000)) return notPermitted;
+        if (now - this.since < Math.max(policy.openMs, 1000)) return notPermitted;
         // Trial calls may never end: their server is silent, or their thread has died. Others take their place.
         this.setSince(now);
         words[word.permits] = this.at(word.total);
@@ -117,10 +151,20 @@ export class CircuitBreaker {
 
   private change(to: State, now: number): void {
     const { words } = this;
+    if (to === 'closed') words[word.openings] = 0;
+    if (to === 'open') {
+      words[word.openings] = this.at(word.openings) + 1;
+      words.copyWithin(word.cause, word.total, word.slow + 1);
+    }
     words.fill(0, word.permits);
     this.setSince(now);
     // Never negative, so that no permit looks like `notPermitted`.
     Atomics.store(words, word.id, (((this.at(word.id) & ~3) + oneChange) & 0x7fffffff) | state[to]);
+    this.onChange?.(to);
+  }
+
+  private get since(): number {
+    return this.at(word.seconds) * 1000 + this.at(word.ms);
   }
 
   private setSince(now: number): void {

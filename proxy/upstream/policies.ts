@@ -1,13 +1,14 @@
 // Applies the policies of a pool to a request, from the outside in: circuit breaker, time limit, redirects, retries.
 // Upstreams without policies skip this file.
 
+import type { LiveState } from '#proxy/contract/live-state.ts';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
-import { canonicalJson } from '#proxy/primitives/canonical.ts';
+import { breakerState } from './breaker-state.ts';
 import { CallbackRelay } from './callback-relay.ts';
-import { breakerWords, CircuitBreaker, notPermitted } from './circuit-breaker.ts';
+import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
 import { Redirects } from './redirects.ts';
 import { isFailure, RetriedCall, type RetryOwner } from './retry.ts';
@@ -30,7 +31,8 @@ export class Policies {
   private readonly retry: UpstreamContent['retry'];
   private readonly redirects: Redirects | null;
   private readonly title: string;
-  private readonly owner: RetryOwner;
+  readonly owner: RetryOwner;
+  private readonly name: string;
 
   constructor(
     name: string,
@@ -42,65 +44,79 @@ export class Policies {
     this.shared = kit.shared;
     this.limits = kit.limits;
     this.retry = retry;
-    this.redirects = content.redirects === undefined ? null : new Redirects(content, this.sendWithRetries.bind(this));
+    this.redirects = content.redirects === undefined ? null : new Redirects(content, this);
     this.title = title;
     this.codes = breaker?.codes ?? [];
-    // With the policy in its key, a circuit outlives all changes but those of its policy.
-    this.breaker =
-      breaker === undefined
-        ? null
-        : new CircuitBreaker(
-            breaker,
-            kit.shared.counters(`breaker ${name} ${canonicalJson(breaker)}`, breakerWords(breaker)),
-          );
+    this.name = name;
+    this.breaker = breaker === undefined ? null : sharedBreaker(name, breaker, kit.shared);
+    if (this.breaker === null) return;
+    this.breaker.onChange = (to) => {
+      if (to !== 'halfOpen') this.count(to === 'open' ? 'breaker_opened' : 'breaker_closed');
+    };
+  }
+
+  count(event: UpstreamEvent): void {
+    this.shared.count?.(this.name, event);
+  }
+
+  *states(): Generator<LiveState> {
+    const { breaker, retry, owner } = this;
+    const state = breaker === null ? null : breakerState(breaker, this.shared.now());
+    if (state !== null) yield state;
+    if (retry !== undefined && owner.retryBudget.ranOutRecently(owner.clock.now())) {
+      const reason = 'failed requests need more than one retry per two requests, so some of them are not retried';
+      yield { kind: 'retry', subject: 'retry budget', state: 'exhausted', degraded: true, reason };
+    }
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
     const { breaker, limits } = this;
     if (breaker === null && limits === null) return this.sendInside(request, callbacks);
-    const permit = breaker?.acquire(this.shared.now()) ?? 0;
-    if (permit === notPermitted) {
+    const now = this.shared.now();
+    const permit = breaker?.acquire(now) ?? 0;
+    if (permit === notPermitted) this.count('breaker_rejected');
+    if (permit === notPermitted && breaker?.policy.mode !== 'metricsOnly') {
       callbacks.error(new ProxyError('CircuitOpen', `the circuit breaker of ${this.title} is open`));
       return noCall;
     }
-    return new GuardedCall(this, permit, callbacks).begin(request);
+    return new GuardedCall(this, permit, callbacks).begin(request, now);
   }
 
   sendInside(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
     return this.redirects?.send(request, callbacks) ?? this.sendWithRetries(request, callbacks);
   }
 
-  private sendWithRetries(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
+  sendWithRetries(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
     const { retry, owner } = this;
     if (retry === undefined) return owner.attempt(request, callbacks, null);
-    return new RetriedCall(owner, retry, request, callbacks).begin();
+    return new RetriedCall(this, retry, request, callbacks).begin();
   }
 }
 
-/** A request that the breaker watches, the time limit, or both. Over when the head is there. */
+/** A request with a circuit breaker, a time limit or both. It ends when the response head arrives. */
 class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   due = 0;
   previous: Deadline | null = null;
   next: Deadline | null = null;
   private readonly policies: Policies;
   private readonly permit: number;
-  private readonly startedAt: number;
+  private startedAt = 0;
   private over = false;
 
   constructor(policies: Policies, permit: number, callbacks: UpstreamCallbacks) {
     super(callbacks);
     this.policies = policies;
     this.permit = permit;
-    this.startedAt = policies.shared.now();
   }
 
-  begin(request: UpstreamRequest): this {
+  begin(request: UpstreamRequest, now: number): this {
+    this.startedAt = now;
     this.policies.limits?.add(this);
     this.call = this.policies.sendInside(request, this);
     return this;
   }
 
-  /** By the client, which is no fault of the server, or by a filter with a time-out of its own. */
+  /** A timeout of a filter counts as a failure; a client that disconnects does not. */
   cancel(cause: ProxyError): void {
     this.end(cause.source === 'upstream' ? true : null);
     this.call?.cancel(cause);
@@ -122,18 +138,19 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
       'UpstreamTimeout',
       `no response within the limit of ${this.policies.limits?.ms ?? 0} ms`,
     );
+    this.policies.count('time_limit_exceeded');
     this.end(true);
     this.call?.cancel(error);
     this.callbacks.error(error);
   }
 
-  /** Null = it says nothing of the server. */
+  /** `failed` is null if the outcome does not depend on the server. */
   private end(failed: boolean | null): void {
     if (this.over) return;
     this.over = true;
     const { breaker, limits, shared } = this.policies;
     limits?.remove(this);
-    if (breaker === null) return;
+    if (breaker === null || this.permit === notPermitted) return;
     const now = shared.now();
     if (failed === null) breaker.release(this.permit);
     else breaker.record(this.permit, { failed, ms: now - this.startedAt }, now);

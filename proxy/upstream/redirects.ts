@@ -2,6 +2,7 @@
 // cannot make the gateway connect to another address. All others, and the one that exceeds the limit, go to the client.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
+import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { CallbackRelay } from './callback-relay.ts';
@@ -13,18 +14,21 @@ const redirectCodes: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 /** Removed when a request becomes a GET (RFC 9110 15.4). */
 const contentFields = /^(?:content-|transfer-encoding$|trailer$|expect$|digest$)/;
 
-type Send = (request: UpstreamRequest, callbacks: UpstreamCallbacks) => UpstreamCall;
+interface Sender {
+  sendWithRetries(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall;
+  count(event: UpstreamEvent): void;
+}
 
 export class Redirects {
   readonly limit: number;
-  readonly sendOnce: Send;
+  readonly sender: Sender;
   private readonly origins: ReadonlySet<string | undefined>;
   /** The path in the server URLs. Null if they differ, because a location is then valid for only one of the servers. */
   private readonly prefix: string | null;
 
-  constructor({ servers, redirects = 0 }: UpstreamContent, sendOnce: Send) {
+  constructor({ servers, redirects = 0 }: UpstreamContent, sender: Sender) {
     this.limit = redirects;
-    this.sendOnce = sendOnce;
+    this.sender = sender;
     this.origins = new Set(
       servers.map(
         ({ scheme, host, port }) => URL.parse(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`)?.origin,
@@ -91,7 +95,7 @@ class RedirectedCall extends CallbackRelay implements UpstreamCall {
   }
 
   begin(): this {
-    this.call = this.redirects.sendOnce(this.request, this);
+    this.call = this.redirects.sender.sendWithRetries(this.request, this);
     return this;
   }
 
@@ -111,6 +115,7 @@ class RedirectedCall extends CallbackRelay implements UpstreamCall {
     }
     const { status, headers } = head;
     this.followed++;
+    redirects.sender.count('redirect_followed');
     this.temporary ||= (status !== 301 && status !== 308) || headers.has('cache-control') || headers.has('vary');
     this.repeated({ endpoint: call.endpoint, status, error: null, wait: 0 });
     discardAnswer(call, request, body);

@@ -1,29 +1,37 @@
-// How many requests of an upstream may be repeated: half as many as come in, so that servers which fail at everything get
-// at most one and a half times the load. Half is what it takes when one of two servers is down. Where few requests come,
-// a small reserve that fills up again each second lets all of them be repeated.
+// Limits the retries of an upstream to half of its requests, so that servers in an outage get at most 1.5 times their load.
+// Half is enough when one of two servers is down. A small reserve, refilled over time, covers pools with little traffic.
 
 const share = 0.5;
 const reserve = 10;
 /** Per millisecond. */
 const refill = 1 / 1000;
-/** What quiet times may save for a burst of failures. */
+/** Retries that can be saved up for a burst of failures. */
 const most = 100;
+/** How long an exhausted budget is reported. */
+const reportMs = 15_000;
 
 export class RetryBudget {
   private left = reserve;
   private refilledAt = 0;
+  private ranOutAt = Number.NEGATIVE_INFINITY;
 
-  request(now: number): void {
-    this.refill(now);
+  request(): void {
     if (this.left < most) this.left += share;
   }
 
-  /** False when nothing is left. */
+  /** Returns false if the budget is exhausted. */
   take(now: number): boolean {
     this.refill(now);
-    if (this.left < 1) return false;
+    if (this.left < 1) {
+      this.ranOutAt = now;
+      return false;
+    }
     this.left--;
     return true;
+  }
+
+  ranOutRecently(now: number): boolean {
+    return now - this.ranOutAt < reportMs;
   }
 
   private refill(now: number): void {

@@ -123,7 +123,7 @@ describe('the budget', () => {
     const repeated = (requests: number, apart: number, from: number): number => {
       let count = 0;
       for (let i = 0; i < requests; i++) {
-        budget.request(from + i * apart);
+        budget.request();
         for (let again = 0; again < 2; again++) if (budget.take(from + i * apart)) count++;
       }
       return count;

@@ -6,6 +6,7 @@
 //      └──── back-off ◀───┘
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
+import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { idempotent } from './call.ts';
@@ -24,6 +25,11 @@ export interface RetryOwner {
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall;
 }
 
+interface RetryKit {
+  readonly owner: RetryOwner;
+  count(event: UpstreamEvent): void;
+}
+
 /** Exponential delays end here, unless the base is longer. */
 const longestWaitMs = 60_000;
 
@@ -31,6 +37,7 @@ const longestWaitMs = 60_000;
 const final: ReadonlySet<ProxyErrorCode> = new Set(['ConnectForbidden', 'UpstreamTooLarge', 'UpgradeRefused']);
 
 export class RetriedCall extends CallbackRelay implements UpstreamCall {
+  private readonly kit: RetryKit;
   private readonly owner: RetryOwner;
   private readonly policy: RetryPolicy;
   private readonly request: UpstreamRequest;
@@ -38,15 +45,16 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   private failed: Set<string> | null = null;
   private cancelWait: (() => void) | null = null;
 
-  constructor(owner: RetryOwner, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
+  constructor(kit: RetryKit, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     super(callbacks);
-    this.owner = owner;
+    this.kit = kit;
+    this.owner = kit.owner;
     this.policy = policy;
     this.request = request;
   }
 
   begin(): this {
-    this.owner.retryBudget.request(this.owner.clock.now());
+    this.owner.retryBudget.request();
     this.attempt();
     return this;
   }
@@ -59,7 +67,9 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
 
   head(head: ResponseHead, body: Body | null): void {
     const { call } = this;
-    if (call === null || !isFailure(this.policy.codes, head.status) || !this.mayRepeat(null)) {
+    const failed = isFailure(this.policy.codes, head.status);
+    if (!failed && this.attempts > 1) this.kit.count('retry_succeeded');
+    if (call === null || !failed || !this.mayRepeat(null)) {
       this.callbacks.head(head, body);
       return;
     }
@@ -80,16 +90,21 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     if (attempts === this.attempts) this.call = call;
   }
 
-  /** RFC 9110 9.2.2: what may have been acted upon is only repeated if that changes nothing, or the policy allows it. */
   private mayRepeat(cause: ProxyError | null): boolean {
-    const { policy, request, owner } = this;
-    if (this.attempts >= policy.attempts) return false;
-    const { body, method } = request;
-    if (!canResend(body)) return false;
     const unsent = cause !== null && (cause.retry === 'unsent' || cause.code === 'NoEndpoint');
     if (cause !== null && (final.has(cause.code) || (cause.source !== 'upstream' && !unsent))) return false;
-    if (!unsent && policy.anyMethod !== true && !idempotent.has(method)) return false;
-    return owner.retryBudget.take(owner.clock.now());
+    const decision = this.decide(unsent);
+    this.kit.count(decision);
+    return decision === 'retry';
+  }
+
+  /** A request that the server may have processed is only repeated if it is idempotent (RFC 9110 9.2.2). */
+  private decide(unsent: boolean): UpstreamEvent {
+    const { policy, request, owner } = this;
+    if (this.attempts >= policy.attempts) return 'retry_attempts_exhausted';
+    const safe = unsent || policy.anyMethod === true || idempotent.has(request.method);
+    if (!safe || !canResend(request.body)) return 'retry_not_repeatable';
+    return owner.retryBudget.take(owner.clock.now()) ? 'retry' : 'retry_budget_exhausted';
   }
 
   private repeat(status: number, cause: ProxyError | null): void {

@@ -4,6 +4,7 @@
 
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
+import type { LiveState } from '#proxy/contract/live-state.ts';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/contract/units.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { asksUpgrade } from '#proxy/http/client-exchange.ts';
@@ -138,6 +139,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   get clock(): UpstreamKit {
     return this.kit;
+  }
+
+  states(): Iterable<LiveState> {
+    return this.policies?.states() ?? [];
   }
 
   get retryBudget(): RetryBudget {

@@ -4,6 +4,7 @@ import { request as httpRequest, type RequestOptions } from 'node:http';
 import { connect } from 'node:http2';
 import { request as httpsRequest } from 'node:https';
 import { buffer } from 'node:stream/consumers';
+import { createGunzip } from 'node:zlib';
 import { grpcMessage } from './load.ts';
 import type { Row } from './rows.ts';
 
@@ -17,14 +18,20 @@ export function answerOf(row: Row, port: number): Promise<Answer> {
 }
 
 async function overHttp1(row: Row, port: number): Promise<Answer> {
-  const headers = row.hosts === 0 ? {} : { host: 'h7.test' };
+  const headers = {
+    ...(row.hosts === 0 ? {} : { host: 'h7.test' }),
+    ...(row.gzip === undefined ? {} : { 'accept-encoding': 'gzip' }),
+  };
   const options: RequestOptions = { port, host: '127.0.0.1', path: row.path, headers, agent: false, timeout: 10_000 };
   const { promise, resolve, reject } = Promise.withResolvers<Answer>();
   const request = row.tls === 'none' ? httpRequest(options) : httpsRequest({ ...options, rejectUnauthorized: false });
   request.on('error', reject);
   request.on('timeout', () => request.destroy(new Error('no answer within 10 s')));
   request.on('response', (response) => {
-    buffer(response).then((body) => resolve({ body, trailers: response.trailers }), reject);
+    buffer(row.gzip === undefined ? response : response.pipe(createGunzip())).then(
+      (body) => resolve({ body, trailers: response.trailers }),
+      reject,
+    );
   });
   request.end();
   return promise;

@@ -66,6 +66,7 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
 function taskOf(row: Row, certificates: BenchCertificates): Task {
   return {
     hosts: row.hosts,
+    gzip: row.gzip,
     certificate: row.tls === 'none' ? null : certificates[row.tls],
     grpc: row.traffic === 'calls',
     large: row.path === '/10m',

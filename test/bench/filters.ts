@@ -11,6 +11,7 @@ import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { pipelineText, scriptedFilter, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
+import { measurePolicies } from './policies.ts';
 
 export interface FilterFigures {
   readonly what: string;
@@ -77,6 +78,7 @@ export async function measureFilters(): Promise<FilterFigures[]> {
       bar: 3,
       micros: await measure([{ kind: rendering.schema.kind }], (i) => ['X-User', `user${i}`]),
     },
+    { what: 'retry, circuit breaker and time limit that do not trigger', bar: 1, micros: measurePolicies(answering) },
     { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
     { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
   ];

@@ -13,9 +13,22 @@ export const bodies: Readonly<Record<Row['path'], Buffer>> = {
   '/': Buffer.from('x'.repeat(109) + '\n'),
   '/10k': Buffer.alloc(10_000, 'f'),
   '/64k': Buffer.from('y'.repeat(65535) + '\n'),
+  '/text': Buffer.from(JSON.stringify(Array.from({ length: 1000 }, (_, id) => order(id))).slice(0, 65_536)),
   '/10m': Buffer.from('z'.repeat(10_000_000 - 1) + '\n'),
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),
 };
+
+/** Varied enough to compress like the response of an API. */
+function order(id: number): object {
+  const mixed = Math.imul(id + 1, 2_654_435_761) >>> 0;
+  return {
+    id,
+    customer: mixed.toString(36),
+    state: ['open', 'paid', 'shipped'][mixed % 3],
+    total: (mixed % 99_991) / 100,
+    url: `/orders/${id}`,
+  };
+}
 
 export interface Origin extends AsyncDisposable {
   readonly port: number;

@@ -20,11 +20,13 @@ export interface Row {
   readonly name: string;
   readonly title: string;
   readonly traffic: Traffic;
-  readonly path: '/' | '/10k' | '/64k' | '/10m' | '/bench.Echo/Unary.call';
+  readonly path: '/' | '/10k' | '/64k' | '/text' | '/10m' | '/bench.Echo/Unary.call';
   readonly connections: number;
   /** Requests at a time on each connection; more than one with HTTP/2 only. */
   readonly streams: number;
   readonly hosts: number;
+  /** Level at which the gateway compresses. */
+  readonly gzip?: number;
   readonly tls: 'none' | 'ecdsa' | 'rsa';
   readonly peers: readonly Peer[];
   /** Cores of the gateway. Load and origin are on core 0. */
@@ -79,6 +81,14 @@ export const rows: readonly Row[] = [
     connections: 32,
     streams: 8,
     peers: servers,
+  },
+  {
+    ...plain,
+    name: 'gzip',
+    title: 'gzip at level 4: 64 KiB of JSON',
+    path: '/text',
+    gzip: 4,
+    peers: [nginx, easegress],
   },
   { ...plain, name: 'crowd', title: 'HTTP/1.1: 1,000 connections, 110-byte answers', connections: 1000 },
   {

@@ -32,6 +32,18 @@ async function serve(name: string, resilience: object[], pool: object, ...origin
 const ask = (name: string, method = 'GET') =>
   world.ask(port, `${method} /${name} HTTP/1.1\r\nHost: ${name}.test\r\nContent-Length: 0\r\n\r\n`);
 
+/** The events that the pool of a pipeline has counted. */
+async function events(name: string): Promise<Record<string, number>> {
+  const lines = (await world.metrics()).filter((line) =>
+    line.startsWith(`easegress_upstream_events_total{upstream="default/${name}/`),
+  );
+  return Object.fromEntries(lines.map((line) => [/event="(\w+)"/.exec(line)?.[1] ?? '', Number(line.split(' ')[1])]));
+}
+
+async function states(): Promise<unknown> {
+  return (await fetch(`http://127.0.0.1:${world.proxy().admin.debugPort}/debug/live`)).json();
+}
+
 const busy = answer('no', 'HTTP/1.1 503 Busy');
 
 describe('Retry', () => {
@@ -70,6 +82,18 @@ describe('Retry', () => {
     expect(bad.requests.length).toBe(1);
     expect((await ask('post')).status).toBe(503);
     expect(bad.requests.length).toBe(4);
+    expect(await events('post')).toEqual({ retry: 2, retry_not_repeatable: 1, retry_attempts_exhausted: 1 });
+  });
+
+  it('does not double the load of a server that fails every request, and says so', async () => {
+    const bad = await origin((connection) => connection.send(busy));
+    await serve('outage', [{ name: 'again', kind: 'Retry', waitDuration: '1ms' }], { retryPolicy: 'again' }, bad);
+    await Promise.all(Array.from({ length: 200 }, () => ask('outage')));
+    expect(bad.requests.length).toBeLessThan(400);
+    expect(await states()).toContainEqual(
+      expect.objectContaining({ object: 'Pipeline default/outage', state: 'exhausted' }),
+    );
+    expect((await events('outage'))['retry_budget_exhausted']).toBeGreaterThan(0);
   });
 });
 
@@ -85,9 +109,33 @@ describe('CircuitBreaker', () => {
     await serve('fuse', [policy], { circuitBreakerPolicy: 'fuse', timeout: '7s' }, server);
     expect(await ask('fuse')).toMatchObject({ status: 503, body: '' });
     expect(server.requests.length).toBe(4);
+    expect(await events('fuse')).toEqual({ breaker_opened: 1, breaker_rejected: 2 });
+    expect(await world.metrics()).toContain(
+      'easegress_upstream_breaker_state{upstream="default/fuse/proxy/pools[0]"} 1',
+    );
+    expect(await states()).toContainEqual(
+      expect.objectContaining({ state: 'open', reason: '4 of 4 calls failed (threshold 50%)' }),
+    );
     // Another policy is another circuit.
     await serve('fuse', [{ ...policy, slidingWindowSize: 5 }], { circuitBreakerPolicy: 'fuse' }, server);
     expect((await ask('fuse')).body).toBe('yes');
+  });
+
+  it.each([
+    ['FORCED_OPEN', 0, { breaker_rejected: 3 }],
+    ['METRICS_ONLY', 3, { breaker_opened: 1, breaker_rejected: 2 }],
+    ['DISABLED', 3, {}],
+  ])('in mode %s sends %i of 3 requests to a failing server', async (mode, sent, counted) => {
+    const name = mode.toLowerCase().replace('_', '-');
+    const bad = await origin((connection) => connection.send(busy));
+    await serve(
+      name,
+      [{ name: 'fuse', kind: 'CircuitBreaker', slidingWindowSize: 1, mode }],
+      { circuitBreakerPolicy: 'fuse' },
+      bad,
+    );
+    for (let i = 0; i < 3; i++) await ask(name);
+    expect([bad.requests.length, await events(name)]).toEqual([sent, counted]);
   });
 });
 

@@ -74,8 +74,12 @@ export const proxySchema = defineFilterSchema({
     }));
     if (filter.mirrorPool === undefined) return uses;
     // As in Easegress, a copy is sent once, without policies.
-    const pool = { ...filter.mirrorPool, retryPolicy: '', circuitBreakerPolicy: '', timeLimiterPolicy: '' };
-    return [...uses, { path: 'mirrorPool', role: 'mirror', pool }];
+    const { mirrorPool } = filter;
+    const ignoredPolicies = (['retryPolicy', 'circuitBreakerPolicy', 'timeLimiterPolicy'] as const).filter(
+      (field) => mirrorPool[field],
+    );
+    const pool = { ...mirrorPool, ...Object.fromEntries(ignoredPolicies.map((field) => [field, ''])) };
+    return [...uses, { path: 'mirrorPool', role: 'mirror', pool, ignoredPolicies }];
   },
   check: (filter) => {
     const found: [string, string, 'InvalidPool'?][] = [

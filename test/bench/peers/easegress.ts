@@ -62,7 +62,7 @@ metadata: { name: origin }
 spec:
   filters:
   - name: proxy
-    kind: Proxy
+    kind: Proxy${task.gzip === undefined ? '' : `\n    compression: { levels: { gzip: ${task.gzip} } }`}
 ${task.large ? '    serverMaxBodySize: -1\n' : ''}    pools:
     - servers: [{ url: "${task.grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort}" }]
 `;

@@ -21,6 +21,7 @@ events { worker_connections 16384; }
 http {
   access_log ${logFile} combined buffer=64k flush=1s;
   client_body_temp_path ${dir}/body; proxy_temp_path ${dir}/proxy; fastcgi_temp_path ${dir}/fcgi; uwsgi_temp_path ${dir}/uwsgi; scgi_temp_path ${dir}/scgi;
+  ${task.gzip === undefined ? '' : `gzip on; gzip_types text/plain; gzip_vary on; gzip_comp_level ${task.gzip};`}
   server_names_hash_max_size 8192; server_names_hash_bucket_size 128;
   keepalive_requests 1000000000; keepalive_timeout 60s;
   upstream origin { server 127.0.0.1:${upstreamPort}; keepalive 1024; keepalive_requests 1000000000; }

@@ -8,6 +8,8 @@ export interface Task {
   readonly certificate: CertificateFiles | null;
   /** HTTP/2 in cleartext on both sides, as between gRPC services of one cluster. */
   readonly grpc: boolean;
+  /** Level at which responses are compressed. */
+  readonly gzip?: number | undefined;
   /** Answers are larger than what a gateway may take for reasonable without being told. */
   readonly large: boolean;
   /** Serves the files of this folder instead of asking the origin. */

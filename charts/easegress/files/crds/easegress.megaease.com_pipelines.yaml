@@ -263,6 +263,18 @@ spec:
                         type: string
                         maxLength: 64
                         description: How long the circuit stays open before trial calls.
+                      maxWaitDurationInOpenState:
+                        type: string
+                        maxLength: 64
+                        description: If set, the open time is multiplied by 1.5 each time the trial calls fail, up to this duration.
+                      mode:
+                        type: string
+                        enum:
+                          - ENABLED
+                          - METRICS_ONLY
+                          - FORCED_OPEN
+                          - DISABLED
+                        description: '`METRICS_ONLY` reports states but refuses no request. `FORCED_OPEN` refuses all requests.'
                       timeoutDuration:
                         type: string
                         maxLength: 64

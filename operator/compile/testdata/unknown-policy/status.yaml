@@ -14,3 +14,6 @@ Pipeline/default/api:
     - >-
       error UnknownPolicy spec.filters[0].pools[0].circuitBreakerPolicy: again is a Retry, not a CircuitBreaker; add
       it to `resilience` or correct the name
+    - >-
+      warning PolicyWithoutEffect spec.resilience[0].name: no pool uses this policy; set `retryPolicy: again` in a
+      pool

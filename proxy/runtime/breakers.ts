@@ -1,0 +1,34 @@
+// Reads the states of circuit breakers for the metrics, from the memory that the data threads share.
+
+import type { WireUnit } from '#proxy/contract/messages.ts';
+import type { UpstreamContent } from '#proxy/contract/units.ts';
+import type { Sample } from '#proxy/process/metrics.ts';
+import { labelOf } from '#proxy/records/series-names.ts';
+import { SharedArena } from '#proxy/threads/shared-arena.ts';
+import { breakerStates, type CircuitBreaker, sharedBreaker } from '#proxy/upstream/circuit-breaker.ts';
+
+export class Breakers {
+  private readonly arena: SharedArena;
+  private readonly byUnit = new Map<string, CircuitBreaker>();
+
+  constructor(arena: SharedArrayBuffer) {
+    // The data threads report a full arena.
+    this.arena = new SharedArena(arena, () => {});
+  }
+
+  settle(accepted: readonly WireUnit[], removes: readonly string[]): void {
+    for (const name of removes) this.byUnit.delete(name);
+    for (const { kind, name, content } of accepted) {
+      // The data threads have validated accepted units.
+      const policy = kind === 'upstream' ? (content as UpstreamContent | null)?.breaker : undefined;
+      if (policy === undefined) this.byUnit.delete(name);
+      else this.byUnit.set(name, sharedBreaker(name, policy, this.arena));
+    }
+  }
+
+  *samples(): Generator<Sample> {
+    for (const [name, { state }] of this.byUnit) {
+      yield [{ upstream: labelOf({ kind: 'upstream', name }) }, breakerStates.indexOf(state)];
+    }
+  }
+}
