@@ -20,6 +20,7 @@ const usage = `easegress: a service gateway
   easegress compile -f PATH         print the units that proxies would receive
   easegress status                  show which objects are served, and which proxies are behind
   easegress explain HOST/PATH       show which rule would serve a request, and why
+  easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
   easegress new filter NAME         create a folder with a filter of your own and its test
   easegress version                 print the version
   easegress help [command]          list the flags of a command
@@ -35,6 +36,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
   status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
   explain: explainRequest,
+  purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
   new: async (argv) => (await import('./commands/new-filter.ts')).newCommand(argv, terminal),
   version: showVersion,
   help: showHelp,
@@ -158,6 +160,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { createLogger, lineOutlet, linePrinter } = await import('#proxy/process/logger.ts');
   const { folderSource, registerPages, startControl } = await import('./main.ts');
   const { runProxy } = await import('#proxy/main.ts');
+  const { acceptLocalPurges } = await import('./purge/local-purges.ts');
   const { localSource } = await import('./startup/local-source.ts');
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
   // The access log may have standard output for itself.
@@ -175,7 +178,15 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   }
   try {
     const source = (): UnitSource => localSource(control.sessions, settings.name, log);
-    await runProxy(settings, { log, source, tellsRejections: true, pages: (admin) => registerPages(admin, control) });
+    await runProxy(settings, {
+      log,
+      source,
+      tellsRejections: true,
+      pages(admin) {
+        registerPages(admin, control);
+        acceptLocalPurges(admin, control);
+      },
+    });
   } finally {
     await control[Symbol.asyncDispose]();
   }

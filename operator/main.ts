@@ -31,6 +31,9 @@ import { systemClock } from '#proxy/process/clock.ts';
 import { registerPushMetrics } from './publish/push-metrics.ts';
 import { startPushServer, type PushServer } from './publish/server.ts';
 import { Sessions } from './publish/sessions.ts';
+import { watchPurges } from './purge/cluster-purges.ts';
+import { acceptLocalPurges } from './purge/local-purges.ts';
+import { Purges } from './purge/purges.ts';
 import { redactedObject, redactedUnit } from './resources/redacted.ts';
 import type { OperatorSettings } from './settings/settings.ts';
 import { createApiClient, type ApiClient } from './kubernetes/client.ts';
@@ -57,6 +60,7 @@ export interface Control extends AsyncDisposable {
   readonly compiler: Compiler;
   readonly statuses: StatusTable;
   readonly loop: Loop;
+  readonly purges: Purges;
   /** Null = nothing is written. */
   readonly writer: StatusWriter | null;
 }
@@ -101,6 +105,7 @@ export async function startControl({
     }),
   );
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
+  const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
   run.use(source);
   const loop = run.use(
     startLoop({
@@ -119,7 +124,16 @@ export async function startControl({
   );
   await unlessAborted(loop.started, signal);
   const parts = run.move();
-  return { sessions, store, compiler, statuses, loop, writer, [Symbol.asyncDispose]: () => parts.disposeAsync() };
+  return {
+    sessions,
+    store,
+    compiler,
+    statuses,
+    loop,
+    purges,
+    writer,
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
 }
 
 function unlessAborted(work: Promise<void>, signal?: AbortSignal): Promise<void> {
@@ -249,6 +263,14 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const certificateKit = { store: control.store, metrics, clock: systemClock, wallClock, log };
   if (named !== '') run.use(watchDefaultCertificate(named, certificateKit));
   registerPages(admin, control, fleet);
+  const { store, purges } = control;
+  const uidOf = (key: string): string => cluster?.observed(key)?.uid ?? '';
+  if (client === null) acceptLocalPurges(admin, control);
+  else run.defer(watchPurges({ settings, client, store, purges, uidOf, log }));
+  metrics.gauge(
+    { name: 'easegress_operator_purges_kept', help: 'Purges kept for proxies that connect later.' },
+    () => purges.size,
+  );
   admin.debug('units', ({ name }) => {
     const units = [...control.compiler.units().values()].map(({ unit }) => unit);
     return namedOrAll(units, name, redactedUnit);

@@ -234,8 +234,23 @@ export const rooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['fastify', 'zod'],
   },
+  'operator/purge': {
+    rooms: [
+      'operator/compile/result.ts',
+      'operator/kubernetes',
+      'operator/publish',
+      'operator/resources',
+      'operator/settings',
+      'operator/status/writing/event-body.ts',
+      'operator/store',
+      'proxy/process',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   'operator/commands': {
     rooms: [
+      'operator/purge/messages.ts',
       'operator/compile',
       'operator/settings',
       'operator/kubernetes',

@@ -29,6 +29,7 @@ import { idleTimeoutMs } from '#proxy/upstream/pool.ts';
 import { webhookBounds } from '#operator/admission/server.ts';
 import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
 import { mostMembers } from '#operator/compile/ingress/hosts.ts';
+import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
@@ -300,6 +301,18 @@ function processes(): Row[] {
       `${mirrorLimits.requests}; ${size(mirrorLimits.backlog)}, ${time(mirrorLimits.time)}`,
       none,
       'the copy is dropped; filter event `mirror_dropped`',
+    ],
+    [
+      'URLs, prefixes and tags of a purge',
+      `${purgeLimits.selectors}, and ${size(purgeLimits.bytes)} in total`,
+      none,
+      'the command refuses it',
+    ],
+    [
+      'purges kept for disconnected proxies',
+      `${purgeLimits.perNamespace} per namespace for ${time(purgeLimits.keepMs)}; ${purgeLimits.perObject} per object survive a restart of the operator in a cluster`,
+      none,
+      'the oldest are dropped; `easegress_operator_purges_kept`',
     ],
     [
       'names with their own metrics',

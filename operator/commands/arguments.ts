@@ -91,7 +91,7 @@ export function readArguments<F extends typeof commandFields>(
   return { files, words, several, settings, cluster, clusterNamed: named, adopt };
 }
 
-function flagsOf(schema: z.ZodObject): ReadonlySet<string> {
+export function flagsOf(schema: z.ZodObject): ReadonlySet<string> {
   return new Set(Object.keys(schema.shape).map(flagOf));
 }
 
@@ -102,7 +102,7 @@ interface Sorted {
 }
 
 /** A flag takes the argument behind it unless that is a flag too; `--kubernetes` needs none. */
-function sorted(argv: readonly string[], repeatable: readonly string[], flags: ReadonlySet<string>): Sorted {
+export function sorted(argv: readonly string[], repeatable: readonly string[], flags: ReadonlySet<string>): Sorted {
   const several = new Map<string, string[]>();
   const words: string[] = [];
   const rest: string[] = [];

@@ -4,10 +4,17 @@ import { z } from 'zod';
 import { describeFlags } from '#proxy/process/flags.ts';
 import { commandFields } from './arguments.ts';
 import { explainFields } from './explain.ts';
+import { purgeSettings } from './purge.ts';
 import { statusFields } from './status.ts';
 
 const places = ['-f, --files PATH', 'file, folder, or - for standard input; can be repeated'] as const;
 const headers = ['--header NAME:VALUE', 'header of the request; can be repeated'] as const;
+const purgeSelectors = [
+  ['--url URL', 'one URL with its query, or a path for all hosts; can be repeated'],
+  ['--prefix URL', 'all URLs or paths that start with this; can be repeated'],
+  ['--tag TAG', 'responses with this tag in Cache-Tag or Surrogate-Key; can be repeated'],
+  ['--all', 'all responses of the object'],
+] as const;
 const common = `Short forms: -o for --output, -n for --namespace. Without -f the command reads the cluster that kubectl uses. With -f and
 --kubernetes the result is as if the files had been applied to the cluster. Exit code 2 means incorrect usage.
 `;
@@ -22,6 +29,13 @@ export const commandHelp: Readonly<Record<string, string>> = {
 Creates the folder NAME with a filter of your own in TypeScript, a manifest that uses it, and a test. proxy/filters/custom
 describes such filters.
 `,
+  purge: `easegress purge [KIND/]NAME [flags]
+
+Removes cached responses of a Pipeline, or of httpserver/NAME or globalfilter/NAME, from all proxies. Without --debug it uses
+the cluster that kubectl uses, where you need permission to get and patch the object and to list events. Exit code 1 if a
+connected proxy has not confirmed, 2 for incorrect usage.
+
+${describeFlags(purgeSettings, { first: purgeSelectors })}`,
   validate: page(
     'validate [-f PATH …]',
     'Lists all problems with the objects and their location. Exit code 1 if there are errors.\n',

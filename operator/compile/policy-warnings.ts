@@ -90,7 +90,7 @@ function* ofValues(policy: ResiliencePolicy): Generator<Warning> {
 
 function* ofPool(use: PoolUse, policies: readonly ResiliencePolicy[]): Generator<Warning> {
   for (const field of use.ignoredPolicies ?? []) {
-    yield ['PolicyWithoutEffect', field, `a ${use.role} pool does not use policies; remove \`${field}\``];
+    yield ['PolicyWithoutEffect', field, `a ${use.role} pool does not use this kind of policy; remove \`${field}\``];
   }
   // The schema of the filter has validated the pool.
   const { timeout = '0s', retryPolicy, circuitBreakerPolicy, timeLimiterPolicy } = use.pool as Partial<Pool>;

@@ -27,7 +27,7 @@ export interface Store {
   /** Findings about what could not become an object, by place (a file). */
   placeDiagnostics(): ReadonlyMap<string, readonly Diagnostic[]>;
   /** Called after each batch that mattered. The returned function ends it. */
-  onChange(listener: () => void): () => void;
+  onChange(listener: (events: readonly ObjectEvent[]) => void): () => void;
   /** Resolves when `sequence` is reached; rejects with the signal's reason. For tests and for start-up. */
   reached(sequence: number, options?: { signal?: AbortSignal }): Promise<void>;
 }
@@ -44,13 +44,13 @@ class ObjectStore implements Store {
   /** Namespaces being deleted. Their objects are kept, because a new namespace may take the name before they are gone. */
   private readonly terminating = new Set<string>();
   private readonly places = new Map<string, readonly Diagnostic[]>();
-  private readonly listeners = new Set<() => void>();
+  private readonly listeners = new Set<(events: readonly ObjectEvent[]) => void>();
 
   apply(events: readonly ObjectEvent[]): boolean {
     const before = this.sequence;
     for (const event of events) if (this.take(event)) this.sequence++;
     if (this.sequence === before) return false;
-    for (const listener of this.listeners) listener();
+    for (const listener of this.listeners) listener(events);
     return true;
   }
 
@@ -77,7 +77,7 @@ class ObjectStore implements Store {
     return this.places;
   }
 
-  onChange(listener: () => void): () => void {
+  onChange(listener: (events: readonly ObjectEvent[]) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }

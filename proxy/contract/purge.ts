@@ -18,6 +18,8 @@ export const purgeRequest = z
     prefix: location.optional(),
     tag: z.string().min(1).max(1024).optional(),
     all: z.literal(true).optional(),
+    /** Operators repeat recent purges after each reconnect. A proxy applies equal requests with an id only once. */
+    id: z.string().max(64).optional(),
   })
   .refine(({ url, prefix, tag, all }) => [url, prefix, tag, all].filter((one) => one !== undefined).length === 1, {
     error: 'expected exactly one of `url`, `prefix`, `tag` and `all`',

@@ -84,5 +84,6 @@ function adjustNotModified(headers: HeaderList, requestHeaders: HeaderList): voi
   const stored = requestHeaders.getAll('if-none-match').join(',');
   const compressed = etag !== undefined && stored.includes(`W/${etag}`);
   if (compressed) adjustValidators(headers, 'weaken');
-  if (compressed || headers.has('vary')) addVary(headers, 'Accept-Encoding');
+  // A strong ETag means that the client has the original bytes, which suit any Accept-Encoding.
+  if (compressed || (headers.has('vary') && etag?.startsWith('"') !== true)) addVary(headers, 'Accept-Encoding');
 }

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import type { CacheManager, Usage } from '#proxy/cache/manager.ts';
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import { type PurgeAnswer, purgeRequest } from '#proxy/contract/purge.ts';
+import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { memoryLimit } from '#proxy/process/memory-room.ts';
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
@@ -14,6 +15,8 @@ import type { Runtime } from './runtime.ts';
 
 const mebibyte = 1024 * 1024;
 export const defaultCacheBytes = 256 * mebibyte;
+/** Enough for about 10,000 purges. Repeating one that was forgotten only causes cache misses. */
+const appliedPurgeCharacters = 4 * mebibyte;
 const pressureIntervalMs = 1000;
 
 /** `stated`: bytes, or 0 for the default. */
@@ -28,10 +31,15 @@ export function manageCache(
   const usage = (): Usage[] => cache.usage().filter(({ unit }) => runtime.units.accepted.has(unit));
   registerMetrics(metrics, cache, usage);
   runtime.states.add(() => statesOf(cache, usage()));
+  const applied = new RecentTexts<PurgeAnswer>(appliedPurgeCharacters);
   runtime.fleet.answersTo('purge', async (input): Promise<PurgeAnswer> => {
     const { data: request, error } = purgeRequest.safeParse(input);
     if (request === undefined) throw new Error(z.prettifyError(error));
+    const key = JSON.stringify(request);
+    const earlier = applied.get(key);
+    if (earlier !== undefined) return earlier;
     const purged = await cache.purge(request);
+    if (request.id !== undefined) applied.set(key, { purged });
     log.info({ pipeline: request.pipeline, count: purged }, 'purged cached responses');
     return { purged };
   });

@@ -73,7 +73,7 @@ export const proxySchema = defineFilterSchema({
       redirects: filter.maxRedirection,
     }));
     if (filter.mirrorPool === undefined) return uses;
-    // As in Easegress, a copy is sent once, without policies.
+    // As in Easegress, a copy is sent once, without these policies.
     const { mirrorPool } = filter;
     const ignoredPolicies = (['retryPolicy', 'circuitBreakerPolicy', 'timeLimiterPolicy'] as const).filter(
       (field) => mirrorPool[field],

@@ -1,0 +1,97 @@
+// Runs the purges that appear in the annotation of an object, and confirms each with an Event. Every replica does this for
+// its own proxies, so a purge does not depend on the leader.
+
+import type { Log } from '#proxy/process/log.ts';
+import type { ApiClient } from '#operator/kubernetes/client.ts';
+import { readyAddresses } from '#operator/kubernetes/live-replicas.ts';
+import { resourceKindsByName } from '#operator/resources/index.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { OperatorSettings } from '#operator/settings/settings.ts';
+import { eventBody, eventKey, eventName, eventsPath, noteOf } from '#operator/status/writing/event-body.ts';
+import type { Store } from '#operator/store/store.ts';
+import {
+  type Purge,
+  purgeableKinds,
+  purgeKey,
+  purgeLimits,
+  purgesIn,
+  type Receipt,
+  type ReplicaReceipt,
+  summaryOf,
+} from './messages.ts';
+import type { Purges } from './purges.ts';
+
+export interface ClusterPurgesKit {
+  readonly settings: OperatorSettings;
+  readonly client: ApiClient;
+  readonly store: Store;
+  readonly purges: Purges;
+  readonly uidOf: (key: string) => string;
+  readonly log: Log;
+}
+
+/** The returned function stops watching. */
+export function watchPurges(kit: ClusterPurgesKit): () => void {
+  const { store, purges, client, log } = kit;
+  /** Ids in the annotation of each object. */
+  const seen = new Map<string, readonly string[]>();
+  const newPurges = (object: RawObject): Purge[] => {
+    const key = keyOf(object);
+    const known = seen.get(key) ?? [];
+    const listed = purgesIn(object.annotations[purgeKey]);
+    if (listed.length === 0) seen.delete(key);
+    else
+      seen.set(
+        key,
+        listed.map(({ id }) => id),
+      );
+    return listed.filter(({ id }) => !known.includes(id));
+  };
+  // Proxies may have missed recent purges while no operator was running. Nobody waits for their receipts any more.
+  const oldest = client.serverClock.now() - purgeLimits.keepMs;
+  for (const object of purgeableKinds.flatMap((kind) => store.list(kind))) {
+    for (const purge of newPurges(object)) if (Date.parse(purge.time) > oldest) void purges.run(object, purge);
+  }
+  return store.onChange((events) => {
+    for (const event of events) {
+      if (event.type === 'delete') seen.delete(keyOf(event.key));
+      if (event.type !== 'upsert' || !purgeableKinds.includes(event.object.kind)) continue;
+      const { object } = event;
+      for (const purge of newPurges(object)) {
+        purges
+          .run(object, purge)
+          .then((receipt) => confirm({ object, id: purge.id }, receipt, kit))
+          .catch((error: unknown) => log.warn({ err: error, object: keyOf(object) }, 'cannot confirm a purge'));
+      }
+    }
+  });
+}
+
+async function confirm(
+  { object, id }: { readonly object: RawObject; readonly id: string },
+  receipt: Receipt,
+  { settings, client, uidOf }: ClusterPurgesKit,
+): Promise<void> {
+  const { className, podAddress: replica, podNamespace, podName, release } = settings;
+  const service = { namespace: podNamespace, name: `${release}-operator` };
+  const ready = podNamespace === '' || replica === '' ? [] : await readyAddresses(client, service);
+  // A dual-stack Service lists each replica twice.
+  const replicas = ready.filter((address) => address.includes(':') === replica.includes(':'));
+  const full: ReplicaReceipt = { ...receipt, className, replica, replicas };
+  const { kind, namespace, name } = object;
+  const { group = '', version = '' } = resourceKindsByName.get(kind) ?? {};
+  const complete = receipt.failures.length === 0;
+  const told = {
+    about: { apiVersion: `${group}/${version}`, kind, namespace, name, uid: uidOf(keyOf(object)) },
+    reason: complete ? 'CachePurged' : 'CachePurgeIncomplete',
+    action: 'Purge',
+    note: noteOf([summaryOf(receipt), ...receipt.failures].join('; ')),
+  };
+  const key = eventKey(told, `${id} ${className} ${replica}`);
+  const body = {
+    ...eventBody(key, told, { now: client.serverClock.now(), instance: podName || 'operator' }),
+    type: complete ? 'Normal' : 'Warning',
+    metadata: { name: eventName(key), labels: { [purgeKey]: id }, annotations: { [purgeKey]: JSON.stringify(full) } },
+  };
+  await client.request({ method: 'POST', path: eventsPath(namespace), body });
+}
