@@ -54,6 +54,14 @@ spec:
             spec:
               type: object
               properties:
+                bytesPerSecond:
+                  type: integer
+                  description: Speed of one response.
+                  format: int64
+                after:
+                  type: integer
+                  description: Bytes at the start of a response that are sent at full speed.
+                  format: int64
                 certIndex:
                   type: integer
                   description: 'Position in the certificate chain that the client sent: 0 is its own certificate, 1 that of its issuer, -1 the last one.'

@@ -13,6 +13,7 @@ const seen = [
   ...readdirSync(sources)
     .filter((file) => file.endsWith('.test.ts'))
     .map((file) => join(sources, file)),
+  join(import.meta.dirname, 'ingress/nginx-findings.test.ts'),
   join(import.meta.dirname, '../admission/edit-judge.test.ts'),
 ]
   .map((file) => readFileSync(file, 'utf8'))

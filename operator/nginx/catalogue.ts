@@ -3,7 +3,9 @@
 import type { Feature } from './feature.ts';
 import { addresses } from './features/addresses.ts';
 import { authentication } from './features/authentication.ts';
+import { backendTls } from './features/backend-tls.ts';
 import { backends } from './features/backends.ts';
+import { balancing } from './features/balancing.ts';
 import { bodies } from './features/bodies.ts';
 import { canaries } from './features/canaries.ts';
 import { clientTls } from './features/client-tls.ts';
@@ -29,6 +31,8 @@ export const features: readonly Feature[] = [
   limits,
   bodies,
   backends,
+  backendTls,
+  balancing,
   canaries,
   errorPages,
   observability,

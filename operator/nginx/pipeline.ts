@@ -6,8 +6,10 @@
 import type { Action, Step } from '#proxy/filters/schemas.ts';
 import { literal, variablesIn } from '#proxy/variables/text.ts';
 import { addAccess } from './access.ts';
+import { affinityFields } from './features/balancing.ts';
 import { canaryChoice, canaryPool } from './features/canaries.ts';
 import { errorChoice, errorRequest } from './features/error-pages.ts';
+import { sharedBy } from './features/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
 import type { Fields, FilterFields, Route } from './route.ts';
@@ -19,6 +21,9 @@ export interface Place {
   readonly pattern?: string | undefined;
   /** A path without its trailing slash, which nginx redirects to the one with it. */
   readonly folder?: string | undefined;
+  readonly cookiePath?: string | undefined;
+  /** Name of the Ingress, if it has limits and several paths. */
+  readonly ingress?: string | undefined;
   readonly www?: { readonly from: string; readonly to: string } | undefined;
   readonly variables: Readonly<Partial<Record<PlaceVariable, string>>>;
   /** False for requests to the host that no path matches. */
@@ -41,7 +46,7 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
     return flow.fields();
   }
   flow.steps('rules', pathSteps(route, place));
-  for (const filter of route.limits) flow.filter(filter);
+  for (const filter of route.limits) flow.filter(sharedBy(place.ingress, filter));
   addAccess(flow, route, 'headers');
   flow.steps('headers', [{ do: route.requestHeaders }]);
   for (const filter of route.beforeProxy) flow.filter(filter);
@@ -56,11 +61,19 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   const afterAnswer = { '': answered, failureCode: answered };
   if (canary !== undefined && place.canary !== undefined) {
     flow.steps('split', canaryChoice(route, place.canary), { result0: 'canary', '': 'proxy' });
-    const pool = { ...canary, ...canaryPool(route, place.canary) };
+    const pool = {
+      ...canary,
+      ...canaryPool(route, place.canary),
+      ...affinityFields(route, place.cookiePath, '-canary'),
+    };
     // A backend without endpoints gives `internalError`.
     flow.filter(proxyFilter('canary', pool, route.proxy), { ...afterAnswer, internalError: 'proxy' });
   }
-  const main = proxyFilter('proxy', { ...proxy, ...route.pool }, route.proxy);
+  const main = proxyFilter(
+    'proxy',
+    { ...proxy, ...route.pool, ...affinityFields(route, place.cookiePath) },
+    route.proxy,
+  );
   if (proxy === undefined) {
     const respond = { status: 503, reason: 'the backend of the path does not exist' };
     flow.steps('proxy', [{ do: [{ respond }] }], fallback === undefined ? {} : { responded: 'error-request' });
@@ -76,7 +89,13 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
 }
 
 function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {
-  return { name, kind: 'Proxy', ...fields, pools: [pool] };
+  const { servers, serviceScheme, ...rest } = pool;
+  if (!Array.isArray(servers)) return { name, kind: 'Proxy', ...fields, pools: [pool] };
+  // A Service of type ExternalName is a URL. As in ingress-nginx, it gets the host of the request or `upstream-vhost`.
+  const external = servers.map(({ url }: { url: string }) =>
+    typeof serviceScheme === 'string' ? { url: url.replace(/^\w+/, serviceScheme), keepHost: true } : { url },
+  );
+  return { name, kind: 'Proxy', ...fields, pools: [{ ...rest, servers: external }] };
 }
 
 function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Step[] {

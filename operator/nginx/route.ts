@@ -50,8 +50,8 @@ export interface Route {
   proxy: Fields;
   pool: Fields;
   resilience: Fields[];
-  /** Name of the affinity cookie; `` without one. */
-  affinityCookie: string;
+  /** Name of the affinity cookie, and the other fields of `stickySession`. */
+  affinity: { readonly cookie: string; readonly fields: Fields } | null;
   /** For a canary: steps that give `result0` for its requests. */
   canary: { readonly steps: Step[]; readonly sticky: boolean } | null;
   /** Name of the Service that answers for a backend without endpoints, and for `errorCodes`. */
@@ -84,7 +84,7 @@ export function emptyRoute(): Route {
     proxy: {},
     pool: {},
     resilience: [],
-    affinityCookie: '',
+    affinity: null,
     canary: null,
     defaultBackend: '',
     errorCodes: [],

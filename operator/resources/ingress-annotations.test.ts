@@ -119,7 +119,7 @@ describe('annotations of other controllers', () => {
       [`${higress}proxy-body-size`]: '1m',
       'konghq.com/tags': 't',
     });
-    expect(harmless.map(({ message }) => message)).toEqual([expect.stringContaining('of Kong and ingress-nginx have')]);
+    expect(harmless.map(({ message }) => message)).toEqual([expect.stringContaining('of Higress and Kong have')]);
   });
 
   it.each([

@@ -1,6 +1,7 @@
 // The filters that the runtime can build. Beside schemas.ts the only list of kinds.
 
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
+import { bandwidthLimiter } from './bandwidth-limiter/filter.ts';
 import { certExtractor } from './cert-extractor/filter.ts';
 import { corsAdaptor } from './cors-adaptor/filter.ts';
 import { custom } from './custom/filter.ts';
@@ -30,6 +31,7 @@ import { validator } from './validator/filter.ts';
 import { webSocketProxy } from './web-socket-proxy/filter.ts';
 
 const definitions: readonly FilterDefinition[] = [
+  bandwidthLimiter,
   certExtractor,
   corsAdaptor,
   custom,

@@ -2,6 +2,7 @@
 // too, so that an object which uses one is told what is missing; index.ts lists what runs.
 
 import { aiGatewayProxySchema } from './ai-gateway-proxy/schema.ts';
+import { bandwidthLimiterSchema } from './bandwidth-limiter/schema.ts';
 import { certExtractorSchema } from './cert-extractor/schema.ts';
 import { connectControlSchema } from './connect-control/schema.ts';
 import { corsAdaptorSchema } from './cors-adaptor/schema.ts';
@@ -46,6 +47,7 @@ export { checkPool } from './pool-rules.ts';
 // A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.
 const list = [
   aiGatewayProxySchema,
+  bandwidthLimiterSchema,
   certExtractorSchema,
   connectControlSchema,
   corsAdaptorSchema,

@@ -59,6 +59,8 @@ export class NginxPipelines {
       pattern: needs.groups || route.rewriteTarget !== '' ? wanted.pattern : undefined,
       folder: wanted.folder,
       www: wanted.www,
+      cookiePath: route.affinity === null ? undefined : wanted.path,
+      ingress: route.limits.length > 0 && hasSeveralPaths(this.spec) ? this.source.origin.name : undefined,
       variables: Object.fromEntries(variables),
       matched: backend !== null,
       pools: Object.fromEntries(
@@ -157,6 +159,10 @@ export class NginxPipelines {
     for (const one of found)
       if (!this.diagnostics.some(({ message }) => message === one.message)) this.diagnostics.push(one);
   }
+}
+
+function hasSeveralPaths({ rules, defaultBackend }: IngressSpec): boolean {
+  return rules.length > 1 || (rules[0]?.paths.length ?? 0) > (defaultBackend === null ? 1 : 0);
 }
 
 /** With the names of their Proxy filters. */

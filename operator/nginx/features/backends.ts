@@ -1,47 +1,151 @@
-// Backends.
+// How requests reach the backend: protocol, timeouts, retries and mirrors.
 
-import { type Feature, unsupported } from '../feature.ts';
+import { differs, type Feature, meaningless, unsupported, works } from '../feature.ts';
+import type { Keys } from '../keys.ts';
+import type { Fields, Route } from '../route.ts';
+import { parseCount } from '../values.ts';
 
-const missing = unsupported('use an HTTPServer with a Pipeline');
+const noFastCgi = 'there is no FastCGI; add a web server to the Pod';
 
 export const backends: Feature = {
   title: 'Backends',
   keys: {
-    'backend-protocol': missing,
-    'service-upstream': missing,
-    'load-balance': missing,
-    'upstream-hash-by': missing,
-    'upstream-hash-by-subset': missing,
-    'upstream-hash-by-subset-size': missing,
-    affinity: missing,
-    'affinity-mode': missing,
-    'session-cookie-name': missing,
-    'session-cookie-path': missing,
-    'session-cookie-domain': missing,
-    'session-cookie-expires': missing,
-    'session-cookie-max-age': missing,
-    'session-cookie-samesite': missing,
-    'session-cookie-secure': missing,
-    'session-cookie-change-on-failure': missing,
-    'session-cookie-conditional-samesite-none': missing,
-    'fastcgi-index': missing,
-    'fastcgi-params-configmap': missing,
-    'proxy-connect-timeout': missing,
-    'proxy-send-timeout': missing,
-    'proxy-read-timeout': missing,
-    'proxy-next-upstream': missing,
-    'proxy-next-upstream-timeout': missing,
-    'proxy-next-upstream-tries': missing,
-    'proxy-http-version': missing,
-    'proxy-ssl-secret': missing,
-    'proxy-ssl-verify': missing,
-    'proxy-ssl-verify-depth': missing,
-    'proxy-ssl-name': missing,
-    'proxy-ssl-server-name': missing,
-    'proxy-ssl-protocols': missing,
-    'proxy-ssl-ciphers': missing,
-    'mirror-target': missing,
-    'mirror-request-body': missing,
-    'mirror-host': missing,
+    'backend-protocol': works('`HTTP`, `HTTPS`, `GRPC` and `GRPCS`; `AUTO_HTTP` is `HTTPS`; no `FCGI`'),
+    'fastcgi-index': unsupported(noFastCgi),
+    'fastcgi-params-configmap': unsupported(noFastCgi),
+    'service-upstream': differs(
+      'requests go to the ready Pods, not to the cluster IP, so routing rules of a service mesh do not apply',
+    ),
+    'proxy-http-version': works('always 1.1'),
+    'proxy-connect-timeout': works('the default is 10 s', { global: true }),
+    'proxy-read-timeout': works('without it, streams and WebSockets may be idle for longer than 60 s', {
+      global: true,
+    }),
+    'proxy-send-timeout': meaningless('`proxy-read-timeout` also covers a backend that stops reading the request'),
+    'proxy-next-upstream': works('without it or `-tries`, only requests that no Pod has received are retried', {
+      global: true,
+    }),
+    'proxy-next-upstream-tries': works('the retry budget applies; bodies over 64 KiB are not sent again', {
+      global: true,
+    }),
+    'proxy-next-upstream-timeout': differs('all attempts together may take this time plus `proxy-read-timeout`', {
+      global: true,
+    }),
+    'mirror-target': works('the mirror gets the path that the backend gets'),
+    'mirror-request-body': works('with `off`, only GET, HEAD and OPTIONS are mirrored'),
+    'mirror-host': works('the host of `mirror-target`, or `$host`'),
+  },
+  options: { 'retry-non-idempotent': 'false' },
+  read(keys, route) {
+    readProtocol(keys, route);
+    const connect = timeout(keys, 'proxy-connect-timeout');
+    if (connect !== undefined) route.pool['connectTimeout'] = `${connect}ms`;
+    const read = timeout(keys, 'proxy-read-timeout');
+    if (read !== undefined) Object.assign(route.pool, { timeout: `${read}ms`, idleTimeout: `${read}ms` });
+    readRetries(keys, route, read ?? 60_000);
+    readMirror(keys, route);
   },
 };
+
+// gRPC servers may send the head with the first message, hours later.
+const grpc = { protocol: 'http2', timeout: '0s' };
+const protocols = {
+  HTTP: { serviceScheme: 'http', protocol: 'http1' },
+  HTTPS: { serviceScheme: 'https', protocol: 'http1' },
+  AUTO_HTTP: { serviceScheme: 'https', protocol: 'http1' },
+  GRPC: { serviceScheme: 'http', ...grpc },
+  GRPCS: { serviceScheme: 'https', ...grpc },
+};
+
+function readProtocol(keys: Keys, route: Route): void {
+  const key = 'backend-protocol';
+  // ingress-nginx ignores `appProtocol` of the Service.
+  const name =
+    keys.choice(key, ['HTTP', 'HTTPS', 'AUTO_HTTP', 'GRPC', 'GRPCS', 'FCGI']) ??
+    (keys.context.isNginxClass ? 'HTTP' : null);
+  if (name === 'FCGI') keys.judge(key, 'unsupported', noFastCgi);
+  else if (name !== null) Object.assign(route.pool, protocols[name]);
+  if (name === 'AUTO_HTTP') keys.judge(key, 'differs', 'the backend always gets TLS; set `HTTP` if it has none');
+  if (keys.choice('proxy-http-version', ['1.0', '1.1']) === '1.0')
+    keys.judge('proxy-http-version', 'differs', 'the backend gets HTTP/1.1');
+}
+
+/** The longest delay of a timer. */
+const longestMs = 2 ** 31 - 1;
+
+function timeout(keys: Keys, key: string): number | undefined {
+  const ms = keys.time(key);
+  if (ms === undefined || ms === 0) return undefined;
+  if (parseCount(keys.text(key) ?? '') === null) {
+    const seconds = Math.ceil(ms / 1000);
+    keys.judge(
+      key,
+      'differs',
+      `ingress-nginx ignores a value with a unit, and here it counts; write \`"${seconds}"\` for both`,
+    );
+  }
+  return Math.min(ms, longestMs);
+}
+
+const retryCases = /^((error|timeout|invalid_header|non_idempotent|off|http_(403|404|429|50[0234]))(\s+|$))+$/;
+const mostAttempts = 10;
+
+function readRetries(keys: Keys, route: Route, readMs: number): void {
+  const key = 'proxy-next-upstream';
+  const stated = keys.matching(key, retryCases, 'cases such as `error timeout http_502`, or `off`');
+  const tries = keys.count(`${key}-tries`);
+  const limit = timeout(keys, `${key}-timeout`);
+  const cases = (stated ?? 'error timeout').split(/\s+/);
+  if (cases.includes('off')) return keys.unused([`${key}-tries`, `${key}-timeout`], `\`${key}\` is \`off\``);
+  if ((stated ?? tries ?? limit) === undefined || tries === 1) return;
+  const isSelective = !cases.includes('error') || !cases.includes('timeout');
+  if (isSelective)
+    keys.judge(key, 'differs', 'idempotent requests are retried after both errors and timeouts, and no others');
+  const codes = cases.flatMap((one) => (one.startsWith('http_') ? [Number(one.slice(5))] : []));
+  route.resilience.push({
+    name: 'next-upstream',
+    kind: 'Retry',
+    maxAttempts: Math.min(tries === 0 ? mostAttempts : (tries ?? 3), mostAttempts),
+    waitDuration: '0s',
+    retryNonIdempotent:
+      !isSelective && (cases.includes('non_idempotent') || keys.flag('retry-non-idempotent') === true),
+  });
+  // An empty list would mean all server errors, and 599 is not assigned.
+  Object.assign(route.pool, {
+    retryPolicy: 'next-upstream',
+    failureCodes: codes.length === 0 ? [599] : [...new Set(codes)],
+  });
+  if (limit === undefined) return;
+  route.resilience.push({
+    name: 'all-attempts',
+    kind: 'TimeLimiter',
+    timeoutDuration: `${Math.min(limit + readMs, longestMs)}ms`,
+  });
+  route.pool['timeLimiterPolicy'] = 'all-attempts';
+}
+
+const mirrorTarget = /^(https?:\/\/([\w.-]{1,253})(?::\d{1,5})?(?:\/[\w.~-]+)*)\/?(\$request_uri)?$/;
+
+function readMirror(keys: Keys, route: Route): void {
+  const parse = (text: string): string[] | null =>
+    URL.canParse(text.replace('$', '/')) ? mirrorTarget.exec(text) : null;
+  const [, url, host, rest] =
+    keys.parsed('mirror-target', parse, 'a URL such as `https://test.example$request_uri`') ?? [];
+  if (url === undefined) return keys.unused(['mirror-request-body', 'mirror-host'], 'it needs `mirror-target`');
+  if (rest === undefined || route.rewriteTarget !== '')
+    keys.judge('mirror-target', 'differs', 'the path that the backend gets is added to the URL');
+  const requests: Fields = { url: { prefix: '/' } };
+  if (keys.flag('mirror-request-body') === false) {
+    requests['methods'] = ['GET', 'HEAD', 'OPTIONS'];
+    keys.judge('mirror-request-body', 'differs', 'only GET, HEAD and OPTIONS are mirrored');
+  }
+  const wanted = keys.text('mirror-host') ?? host;
+  const keepHost = wanted === '$host' || wanted === '$http_host';
+  if (!keepHost && wanted !== host)
+    keys.judge('mirror-host', 'unsupported', 'the mirror gets the host of `mirror-target`; put the name there');
+  route.proxy['mirrorPool'] = {
+    servers: [{ url, keepHost }],
+    setUpstreamHost: !keepHost,
+    filter: { urls: [requests] },
+  };
+}

@@ -46,9 +46,10 @@ export function appliesToCanary(key: string): boolean {
 }
 
 /** Steps that give `result0` for requests of the canary. A client with an affinity cookie stays where it is. */
-export function canaryChoice({ affinityCookie: cookie }: Readonly<Route>, { canary }: Readonly<Route>): Step[] {
+export function canaryChoice({ affinity }: Readonly<Route>, { canary }: Readonly<Route>): Step[] {
   if (canary === null) return [];
-  if (cookie === '' || !canary.sticky) return canary.steps;
+  if (affinity === null || !canary.sticky) return canary.steps;
+  const { cookie } = affinity;
   return [
     toStable({ value: `\${cookie_${cookie}}` }),
     toCanary({ value: `\${cookie_${cookie}-canary}` }),

@@ -1,19 +1,69 @@
-// Limits.
+// Limits for each client address. As in ingress-nginx, each proxy counts for itself, over all paths of the Ingress.
 
-import { type Feature, unsupported } from '../feature.ts';
+import { type Feature, works } from '../feature.ts';
+import type { Keys } from '../keys.ts';
+import type { Fields, FilterFields, Route } from '../route.ts';
 
-const missing = unsupported('use an HTTPServer with a Pipeline', { protects: true });
+const protects = { protects: true } as const;
+const bandwidth = works('only with `proxy-buffering: "on"`, as in ingress-nginx', { ...protects, global: true });
 
 export const limits: Feature = {
   title: 'Limits',
   keys: {
-    'limit-rps': missing,
-    'limit-rpm': missing,
-    'limit-burst-multiplier': missing,
-    'limit-connections': missing,
-    'limit-rate': missing,
-    'limit-rate-after': missing,
-    'limit-allowlist': missing,
-    'limit-whitelist': missing,
+    'limit-rps': works('IPv6 clients are counted by their /64', protects),
+    'limit-rpm': works('', protects),
+    'limit-burst-multiplier': works('', protects),
+    'limit-connections': works('', protects),
+    'limit-allowlist': works(),
+    'limit-whitelist': works('older name of `limit-allowlist`'),
+    'limit-rate': bandwidth,
+    'limit-rate-after': bandwidth,
+  },
+  options: { 'limit-req-status-code': '503', 'limit-conn-status-code': '503', 'proxy-buffering': 'off' },
+  read(keys, route) {
+    const exemptIPs = keys.networks('limit-allowlist') ?? keys.networks('limit-whitelist') ?? [];
+    const add = (name: string, status: string, policy: Fields): void => {
+      route.limits.push({
+        name,
+        kind: 'RateLimiter',
+        statusCode: Number(keys.matching(status, /^[45]\d\d$/, 'a status from 400 to 599') ?? 503),
+        exemptIPs,
+        rateLimitHeaders: 'never',
+        defaultPolicyRef: name,
+        urls: [{ url: { prefix: '/' } }],
+        policies: [{ name, limitBy: { clientAddress: true }, timeoutDuration: '0s', ...policy }],
+      });
+    };
+    const multiplier = keys.count('limit-burst-multiplier') ?? 5;
+    for (const [key, limitRefreshPeriod] of Object.entries({ 'limit-rps': '1s', 'limit-rpm': '1m' })) {
+      const limitForPeriod = Math.min(keys.count(key) ?? 0, highest);
+      const burst = Math.min(limitForPeriod * multiplier, highest);
+      if (limitForPeriod > 0) add(key, 'limit-req-status-code', { limitForPeriod, limitRefreshPeriod, burst });
+    }
+    const maxConcurrent = Math.min(keys.count('limit-connections') ?? 0, highest);
+    if (maxConcurrent > 0)
+      add('limit-connections', 'limit-conn-status-code', { maxConcurrent, limitForPeriod: 1_000_000_000 });
+    readBandwidth(keys, route);
   },
 };
+
+const highest = 1_000_000;
+
+function readBandwidth(keys: Keys, route: Route): void {
+  if (keys.flag('proxy-buffering') !== true)
+    return keys.unused(['limit-rate', 'limit-rate-after'], 'it needs `proxy-buffering: "on"`');
+  const bytesPerSecond = (keys.count('limit-rate') ?? 0) * 1024;
+  const after = (keys.count('limit-rate-after') ?? 0) * 1024;
+  if (bytesPerSecond > 0)
+    route.beforeProxy.push({ name: 'limit-rate', kind: 'BandwidthLimiter', bytesPerSecond, after });
+}
+
+/** Makes all pipelines of the Ingress share the budget of a limit. */
+export function sharedBy(ingress: string | undefined, filter: FilterFields): FilterFields {
+  const { policies, name } = filter;
+  if (ingress === undefined || !Array.isArray(policies)) return filter;
+  return {
+    ...filter,
+    policies: policies.map((policy: Fields) => ({ ...policy, group: `Ingress/${ingress}/${name}` })),
+  };
+}

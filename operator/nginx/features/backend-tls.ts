@@ -1,0 +1,48 @@
+// Verification of backends, and the certificate that the gateway shows them.
+
+import { differs, type Feature, meaningless, works } from '../feature.ts';
+import type { Fields } from '../route.ts';
+
+const protects = { protects: true } as const;
+const secretKey = 'proxy-ssl-secret';
+const fieldsByEntry = { 'ca.crt': 'rootCertBase64', 'tls.crt': 'certBase64', 'tls.key': 'keyBase64' };
+
+export const backendTls: Feature = {
+  title: 'TLS to backends',
+  keys: {
+    [secretKey]: works('a Secret in another namespace needs a ReferenceGrant', { ...protects, names: 'Secret' }),
+    'proxy-ssl-verify': works('', protects),
+    'proxy-ssl-name': works('a host name without variables'),
+    'proxy-ssl-server-name': meaningless('`proxy-ssl-name` is always sent as the server name'),
+    'proxy-ssl-verify-depth': differs(
+      'the length of the chain is only limited by the path lengths that its authorities state',
+    ),
+    'proxy-ssl-protocols': differs('TLS 1.2 and 1.3 are offered, and the newest one of the backend is used'),
+    'proxy-ssl-ciphers': differs('the default ciphers of Node.js are offered; restrict them in the backend'),
+  },
+  read(keys, route) {
+    const verifies = keys.flag('proxy-ssl-verify') === true;
+    const serverName = keys.matching('proxy-ssl-name', /^[\w.-]{1,253}$/, 'a host name');
+    const mtls: Fields = { insecureSkipVerify: true, ...(serverName === undefined ? {} : { serverName }) };
+    if (serverName !== undefined || keys.has(secretKey)) route.proxy['mtls'] = mtls;
+    if (!keys.has(secretKey)) {
+      if (verifies)
+        keys.judge(
+          'proxy-ssl-verify',
+          'invalid',
+          `needs \`${secretKey}\` with the authority, as in ingress-nginx`,
+          false,
+        );
+      return;
+    }
+    const entries = keys.entries(secretKey, 'Secret');
+    if (entries === undefined) return;
+    const secret = keys.objectName(secretKey);
+    if (verifies && entries['ca.crt'] === undefined) keys.invalid(secretKey, 'a Secret with the key `ca.crt`');
+    mtls['insecureSkipVerify'] = !verifies;
+    const hasPair = entries['tls.crt'] !== undefined && entries['tls.key'] !== undefined;
+    for (const [key, field] of Object.entries(fieldsByEntry)) {
+      if (key === 'ca.crt' ? verifies : hasPair) mtls[field] = { valueFrom: { secretKeyRef: { ...secret, key } } };
+    }
+  },
+};

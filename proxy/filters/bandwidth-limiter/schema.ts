@@ -1,0 +1,21 @@
+// Fields of the BandwidthLimiter filter.
+
+import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { integer } from '#proxy/primitives/fields.ts';
+
+export const bandwidthLimiterSchema = defineFilterSchema({
+  kind: 'BandwidthLimiter',
+  description: 'Limits the speed at which each response is sent.',
+  spec: z.strictObject({
+    bytesPerSecond: integer('Speed of one response.', 1024, Number.MAX_SAFE_INTEGER),
+    after: integer('Bytes at the start of a response that are sent at full speed.', 0, Number.MAX_SAFE_INTEGER).default(
+      0,
+    ),
+  }),
+  results: [],
+  status: 'stable',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+});
