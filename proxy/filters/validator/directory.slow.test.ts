@@ -69,6 +69,17 @@ describe.skipIf(reason !== '')(`users in an LDAP directory${reason}`, () => {
     expect(gateway.warnings).toEqual([]);
   });
 
+  it.each([
+    ['ou=staff,dc=test', ['does not exist']],
+    ['ou=people,dc=other', ['does not exist']],
+    ['people.test', ['is not a valid name']],
+    ['ou=people,dc=test', []],
+  ])('who fail to log in under %s cause the warnings %j', async (baseDN, problems) => {
+    const gateway = new Gateway({ host: 'localhost', port: directory.port, rootCertBase64, baseDN });
+    expect([await gateway.logIn('ada', 'a'), await gateway.logIn('eve', 'b')]).toEqual([401, 401]);
+    expect(gateway.warnings).toEqual(problems.map((text): unknown => expect.stringContaining(`"${baseDN}" ${text}`)));
+  });
+
   it.each([false, true])(
     'never get their password to a server with a strange certificate (useSSL: %s)',
     async (useSSL) => {

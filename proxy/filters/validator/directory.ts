@@ -6,19 +6,24 @@ import { type ConnectionOptions, connect as connectTls, createSecureContext } fr
 import type { Client } from 'ldapts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
-import { explainedLdap, isUserError } from './ldap-errors.ts';
+import { baseProblem, explainedLdap, isUserError } from './ldap-errors.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
 const patienceMs = 5000;
 /** Limit on concurrent binds. */
 const mostQuestions = 64;
+const baseCheckIntervalMs = 60_000;
+const baseCheckTimeoutMs = 2000;
 
 export class Directory {
   private readonly spec: LdapSpec;
   private readonly outbound: FilterScope['outbound'];
   private readonly tls: ConnectionOptions;
   private readonly trouble: (error: unknown) => void;
+  private readonly suspicion: (error: unknown) => void;
   private asking = 0;
+  /** Infinite once `baseDN` is known to be right. */
+  private nextBaseCheck = 0;
 
   /** Throws when its certificates cannot be used. */
   constructor(spec: LdapSpec, scope: FilterScope) {
@@ -26,6 +31,7 @@ export class Directory {
     this.spec = spec;
     this.outbound = scope.outbound;
     this.trouble = scope.trouble(`ldap://${host}:${spec.port}`);
+    this.suspicion = scope.trouble(`ldap://${host}:${spec.port}`, 'an LDAP login failed, and `baseDN` may be wrong');
     this.tls = {
       // The name in the certificate; as SNI only names are allowed.
       host: serverName,
@@ -47,7 +53,6 @@ export class Directory {
     try {
       return await this.logIn(`${this.spec.uid}=${escaped(user)},${this.spec.baseDN}`, password);
     } catch (error) {
-      if (isUserError(error)) return false;
       this.trouble(explainedLdap(error));
       return null;
     } finally {
@@ -79,13 +84,36 @@ export class Directory {
       });
       if (!useSSL && !skipTLS) await client.startTLS();
       await client.bind(name, password);
+      this.nextBaseCheck = Number.POSITIVE_INFINITY;
       return true;
     } catch (error) {
+      if (client !== null && isUserError(error)) {
+        await this.checkBase(client, tcp);
+        return false;
+      }
       throw isLate ? new Error(`no answer within ${patienceMs / 1000} s`, { cause: error }) : error;
     } finally {
       clearTimeout(deadline);
       await client?.unbind().catch(() => undefined);
       tcp.destroy();
+    }
+  }
+
+  /** Directories answer a wrong base like a wrong password. After a failed bind the connection is anonymous. */
+  private async checkBase(client: Client, tcp: Socket): Promise<void> {
+    if (performance.now() < this.nextBaseCheck || !client.isConnected) return;
+    this.nextBaseCheck = performance.now() + baseCheckIntervalMs;
+    const { baseDN } = this.spec;
+    const deadline = setTimeout(() => tcp.destroy(new Error('late')), baseCheckTimeoutMs);
+    try {
+      // `1.1` asks for no attributes (RFC 4511 4.5.1.8).
+      await client.search(baseDN, { scope: 'base', attributes: ['1.1'] });
+      this.nextBaseCheck = Number.POSITIVE_INFINITY;
+    } catch (error) {
+      const problem = baseProblem(error);
+      if (problem !== null) this.suspicion(new Error(`\`baseDN\` ${JSON.stringify(baseDN)} ${problem}`));
+    } finally {
+      clearTimeout(deadline);
     }
   }
 

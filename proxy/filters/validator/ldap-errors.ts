@@ -20,6 +20,13 @@ export function isUserError(error: unknown): boolean {
   return error instanceof Error && 'code' in error && userCodes.has(error.code);
 }
 
+/** Interprets a failed anonymous search for the base entry. Null if the error says nothing about that entry. */
+export function baseProblem(error: unknown): string | null {
+  const code = error instanceof Error && 'code' in error ? error.code : null;
+  if (code === 34) return 'is not a valid name; write it like `ou=people,dc=example,dc=com`';
+  return code === 32 ? 'does not exist, or is hidden from anonymous clients; correct it if nobody can log in' : null;
+}
+
 export function explainedLdap(error: unknown): unknown {
   if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) return explained(error);
   const detail = error.message.replace(/\s*Code: 0x\w+$/, '');
