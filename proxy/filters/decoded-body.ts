@@ -1,9 +1,9 @@
-// Decompresses a response body for a template. A copied request keeps the client's Accept-Encoding, so servers compress
+// Decompresses a body for a template. A copied request keeps the client's Accept-Encoding, so servers compress
 // their responses whenever the client is a browser.
 
 import { brotliDecompressSync, unzipSync, zstdDecompressSync } from 'node:zlib';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { Fault } from '#proxy/template/errors.ts';
+import { Fault, LimitFault } from '#proxy/template/errors.ts';
 
 /** The same limit as for bodies that are not compressed. It also bounds the time spent on the data thread. */
 const limit = { maxOutputLength: 4 * 1024 * 1024 };
@@ -19,7 +19,7 @@ const decoders = new Map<string, (body: Buffer, options: typeof limit) => Buffer
 /** A template may use a body many times, for example in a loop. */
 const decoded = new WeakMap<Buffer, Buffer>();
 
-/** Returns the body unchanged if it has no known coding. Throws Fault. */
+/** Returns the body unchanged if it has no known coding. Throws Fault, or LimitFault if it is too large. */
 export function decodedBody(headers: HeaderList, body: Buffer): Buffer {
   const coding = headers.get('content-encoding')?.toLowerCase() ?? '';
   const decode = decoders.get(coding);
@@ -29,7 +29,7 @@ export function decodedBody(headers: HeaderList, body: Buffer): Buffer {
     decoded.set(body, plain);
     return plain;
   } catch (error) {
-    const problem = error instanceof RangeError ? 'is larger than 4 MiB when decompressed' : `is not valid ${coding}`;
-    throw new Fault(`the response body ${problem}`);
+    if (error instanceof RangeError) throw new LimitFault('the body is larger than 4 MiB when decompressed');
+    throw new Fault(`the body is not valid ${coding}`);
   }
 }

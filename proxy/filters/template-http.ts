@@ -7,7 +7,7 @@ import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.t
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { textOfBytes } from '#proxy/template/bytes.ts';
-import { Fault } from '#proxy/template/errors.ts';
+import { Fault, LimitFault } from '#proxy/template/errors.ts';
 import { escapeQuery } from '#proxy/template/functions/builtin.ts';
 import { unescapeQuery } from '#proxy/template/functions/encoding.ts';
 import { parseJsonBody } from '#proxy/template/json.ts';
@@ -224,13 +224,17 @@ abstract class MessageObject extends GoObject {
   }
 
   get text(): string {
-    return this.body === null ? '' : textOfBytes(this.body);
+    return this.read((text) => text);
   }
 
   /** Parses the body once; JSONBody and YAMLBody share the result, as in Easegress. */
-  parse(read: (text: string) => unknown): unknown {
-    this.parsed ??= read(this.text);
+  parse(parser: (text: string) => unknown): unknown {
+    this.parsed ??= this.read(parser);
     return this.parsed;
+  }
+
+  protected read<T>(parser: (text: string) => T): T {
+    return parser(this.body === null ? '' : textOfBytes(decodedBody(this.headers, this.body)));
   }
 
   get length(): number {
@@ -260,6 +264,16 @@ function jsonBody(text: string): unknown {
   }
 }
 
+/** The client sent a body that the template cannot read. */
+export class ClientFault extends Fault {
+  readonly status: number;
+
+  constructor(fault: Fault) {
+    super(fault.message);
+    this.status = fault instanceof LimitFault ? 413 : 400;
+  }
+}
+
 export class RequestObject extends MessageObject {
   readonly type = '*httpprot.builderRequest';
   readonly request: PipelineRequest;
@@ -269,6 +283,15 @@ export class RequestObject extends MessageObject {
     super(request.headers, body);
     this.request = request;
     this.remote = remote;
+  }
+
+  protected override read<T>(parser: (text: string) => T): T {
+    try {
+      return super.read(parser);
+    } catch (error) {
+      // Requests that a template has built have no HTTP version, and their errors are not the client's.
+      throw error instanceof Fault && this.request.version !== undefined ? new ClientFault(error) : error;
+    }
   }
 
   override get length(): number {
@@ -328,10 +351,6 @@ export class ResponseObject extends MessageObject {
   constructor(response: PipelineResponse, body: Buffer | null) {
     super(response.headers, body);
     this.response = response;
-  }
-
-  override get text(): string {
-    return this.body === null ? '' : textOfBytes(decodedBody(this.headers, this.body));
   }
 
   get members(): ReadonlyMap<string, Member> {

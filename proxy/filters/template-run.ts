@@ -12,7 +12,7 @@ import type { Host } from '#proxy/template/limits.ts';
 import { type Output, type Template, type TemplateOptions, compileTemplate } from '#proxy/template/template.ts';
 import { fieldsOf } from '#proxy/template/uses.ts';
 import { type Dict, GoMap, setMember } from '#proxy/template/values.ts';
-import { RequestObject, ResponseObject } from './template-http.ts';
+import { ClientFault, RequestObject, ResponseObject } from './template-http.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
 export type UseOutput = (output: Output) => ResultOrToken;
@@ -88,10 +88,16 @@ export function failBuild(
   scope: Pick<FilterScope, 'name'>,
   { error, keepsResponse }: Failing & { readonly error: Error },
 ): void {
-  const [code, status] = error instanceof ProxyError ? [error.code, error.status] : (['FilterFailed', 503] as const);
+  const { code, status } = classify(error);
   const cause = new ProxyError(code, `filter ${scope.name}: ${error.message}`, { status });
   if (ctx.response === null || !keepsResponse) reject(ctx, cause);
   else ctx.addTag(cause.message);
+}
+
+function classify(error: Error): Pick<ProxyError, 'code' | 'status'> {
+  if (error instanceof ProxyError) return error;
+  if (error.cause instanceof ClientFault) return { code: 'FilterRejected', status: error.cause.status };
+  return { code: 'FilterFailed', status: 503 };
 }
 
 function hostOf(ctx: RequestContext, scope: FilterScope): Host {

@@ -9,11 +9,11 @@ export class TemplateError extends Error {
   /** The message without the position. */
   readonly reason: string;
 
-  constructor(reason: string, source: string, offset: number) {
+  constructor(reason: string, source: string, offset: number, options?: ErrorOptions) {
     const before = source.slice(0, offset);
     const line = before.split('\n').length;
     const column = offset - before.lastIndexOf('\n');
-    super(`line ${line}, column ${column}: ${reason}`);
+    super(`line ${line}, column ${column}: ${reason}`, options);
     this.name = 'TemplateError';
     this.reason = reason;
     this.line = line;

@@ -56,7 +56,7 @@ export function compileTemplate(source: string, { leftDelim, rightDelim }: Templ
 }
 
 function placed(error: unknown, source: string, at: number): unknown {
-  if (error instanceof Fault) return new TemplateError(error.message, source, at);
+  if (error instanceof Fault) return new TemplateError(error.message, source, at, { cause: error });
   if (error instanceof EffortError) {
     return new TemplateError('the strings are too long to match against these regular expressions', source, at);
   }
