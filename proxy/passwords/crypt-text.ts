@@ -1,6 +1,6 @@
 // What the hashes of crypt(3) have in common: their own base64, and how a digest is made as long as a password.
 
-const letters = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
+export const letters = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
 /** `order` names the bytes of each group of three, the highest first; -1 = none. Four letters a group, the lowest bits first. */
 export function cryptText(digest: Buffer, order: readonly number[]): string {

@@ -14,6 +14,18 @@ describe('a stored password', () => {
     expect(isPassword('', stored)).toBe(false);
   });
 
+  it.each([
+    ['sésame', './OTuH5zhE/8c'],
+    ['sesame', 'abnqrLigH.z/s'],
+  ])('%s matches the DES hash %s, which is not a password itself', (text, stored) => {
+    expect([isPassword(text, stored), isPassword(stored, stored)]).toEqual([true, false]);
+    expect(isPassword(stored, `{PLAIN}${stored}`)).toBe(true);
+  });
+
+  it('of 13 characters is cleartext if DES cannot produce it', () => {
+    expect(isPassword('mypassword123', 'mypassword123')).toBe(true);
+  });
+
   it('is slow to compare with unless it is a plain digest or text', () => {
     const quick = [...users].filter(([, stored]) => !isSlow(stored)).map(([name]) => name);
     expect(quick).toEqual(['sha', 'plain', 'ssha']);

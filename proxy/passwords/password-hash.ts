@@ -1,8 +1,9 @@
-// Recognizes and verifies password hashes. Supports everything that `htpasswd` writes except DES (`-d`), which uses
-// only eight characters. This is the only module that imports `bcryptjs`.
+// Recognizes and verifies password hashes. Supports everything that `htpasswd` writes.
+// This is the only module that imports `bcryptjs`.
 
 import { hash, timingSafeEqual } from 'node:crypto';
 import { compareSync } from 'bcryptjs';
+import { desCrypt } from './des-crypt.ts';
 import { md5Crypt } from './md5-crypt.ts';
 import { shaCrypt } from './sha-crypt.ts';
 
@@ -19,6 +20,9 @@ const forms = {
   md5: /^(\$(?:apr1|1)\$)([^$]{0,8})\$([./\w]{22})$/,
   sha: /^\$([56])\$(?:rounds=(\d{1,9})\$)?([^$]{0,16})\$([./\w]{43}|[./\w]{86})$/,
   digest: /^\{(SHA|SSHA)\}([\w+/]+={0,2})$/,
+  // DES has no prefix, and its last character holds only four bits. Cleartext of this form needs `{PLAIN}`: accepting
+  // both readings would make every such hash a valid password.
+  des: /^[./\dA-Za-z]{12}[.26AEIMQUYcgkosw]$/,
 } as const;
 
 /** What is wrong with a stored password, as the end of a sentence about it; null = nothing. */
@@ -35,7 +39,11 @@ export function hashFault(stored: string): string | null {
 
 /** Whether verification takes milliseconds. */
 export function isSlow(stored: string): boolean {
-  return stored.startsWith('$') && hashFault(stored) === null && isHash(stored);
+  return isDes(stored) || (stored.startsWith('$') && hashFault(stored) === null && isHash(stored));
+}
+
+export function isDes(stored: string): boolean {
+  return forms.des.test(stored);
 }
 
 export function isHash(stored: string): boolean {
@@ -46,6 +54,7 @@ export function isHash(stored: string): boolean {
 export function isPassword(password: string, stored: string): boolean {
   const bytes = Buffer.from(password);
   if (stored.startsWith(cleartext)) return isSame(password, stored.slice(cleartext.length));
+  if (isDes(stored)) return isSame(desCrypt(bytes, stored.slice(0, 2)), stored.slice(2));
   const cost = forms.bcrypt.exec(stored)?.[1];
   if (cost !== undefined) return Number(cost) >= lowestCost && compareSync(password, stored);
   const [, magic = '', md5Salt = '', md5 = ''] = forms.md5.exec(stored) ?? [];

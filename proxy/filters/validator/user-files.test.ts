@@ -28,6 +28,7 @@ describe('a user file', () => {
     ['CR line ends', `bob:x\r${line}\r`],
     ['indentation', `  # staff\n\t${line}`],
     ['a comment field', `${line}:Zoë, support`],
+    ['a DES hash and a comment', 'zoë:abnqrLigH.z/s:support'],
     ['a marked cleartext password', 'zoë:{PLAIN}sesame'],
   ])('works with %s', async (_, file) => {
     expect([await logIn(file, 'sesame'), await logIn(file, 'other')]).toEqual(['passed', 401]);
