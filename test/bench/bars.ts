@@ -76,12 +76,14 @@ export interface Measured {
   readonly filters: readonly FilterFigures[];
   /** MB; null = not measured. */
   readonly filterMemory: number | null;
+  /** Median milliseconds; absent = not measured. */
+  readonly aggregation?: number;
   /** Messages per second, for each round. */
   readonly kafka?: readonly number[];
 }
 
 export function judge(
-  { results, idle, rest, lookups, filters, kafka = [], filterMemory }: Measured,
+  { results, idle, rest, lookups, filters, kafka = [], filterMemory, aggregation }: Measured,
   options: { loose: boolean },
 ): Verdict[] {
   const factor = options.loose ? looseFactor : 1;
@@ -109,6 +111,10 @@ export function judge(
   if (kafka.length > 0) {
     const seconds = kafka.map((rate) => 10_000 / rate);
     verdicts.push(verdict({ row: 'kafka', what: 'Kafka: seconds for 10,000 acknowledged messages' }, factor, seconds));
+  }
+  if (aggregation !== undefined) {
+    const what = 'median ms for three parallel services of 20 ms';
+    verdicts.push(verdict({ row: 'filters', what }, 25 * factor, [aggregation]));
   }
   if (filterMemory !== null) {
     const what = 'MB of 10,000 routes with ten filters each';

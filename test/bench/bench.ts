@@ -11,6 +11,7 @@ import { keepFigures } from '#test/support/figures.ts';
 import { judge, peersOfShortRun, type Measured } from './bars.ts';
 import { makeCertificates } from './certificates.ts';
 import { runRow, type RowResult } from './contest.ts';
+import { measureAggregation } from './aggregation.ts';
 import { measureFilterMemory } from './filter-memory.ts';
 import { measureFilters } from './filters.ts';
 import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
@@ -71,6 +72,7 @@ async function main(): Promise<number> {
       filters: wanted('filters') ? await measureFilters() : [],
       kafka: wanted('kafka') ? await measureKafka(dir, rounds) : [],
       filterMemory: wanted('filters') ? await measureFilterMemory() : null,
+      ...(wanted('filters') ? { aggregation: await measureAggregation() } : {}),
     };
     const [base] = rows;
     const memory =
