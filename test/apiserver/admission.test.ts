@@ -158,6 +158,30 @@ describe('the admission webhook, asked by an API server', () => {
     expect(causes.map(({ message }) => message).join('\n')).toContain(remedy);
   });
 
+  it.each<[string, object, string]>([
+    ['a wrong type', { kind: 'CORSAdaptor', allowedOrigins: 5 }, 'allowedOrigins'],
+    ['a number out of range', { kind: 'Fallback', mockCode: 9999 }, 'mockCode'],
+    ['an unknown value', { kind: 'RequestAdaptor', compress: 'zip' }, 'compress'],
+    ['exclusive fields', { kind: 'Validator', basicAuth: { users: 'a:b', etcdPrefix: 'c' } }, 'basicAuth.etcdPrefix'],
+    ['a broken template', { kind: 'ResponseBuilder', template: '{{ if }}' }, 'template'],
+    ['malformed users', { kind: 'Validator', basicAuth: { users: 'canary' } }, 'basicAuth.users'],
+    [
+      'a missing policy',
+      { kind: 'RateLimiter', policies: [{ name: 'a' }], urls: [{ url: { prefix: '/' }, policyRef: 'b' }] },
+      'urls[0].policyRef',
+    ],
+  ])('refuses a filter with %s, in a Pipeline and as a Filter', async (_, filter, path) => {
+    for (const [kind, spec, field] of [
+      ['Pipeline', { filters: [{ name: 'f', ...filter }] }, `spec.filters[0].${path}`],
+      ['Filter', filter, `spec.${path}`],
+    ] as const) {
+      const { status, causes, message } = await create(kind, 'wrong', spec);
+      expect(status).toBe(422);
+      expect(causes.map((cause) => cause.field)).toContain(field);
+      expect(message).not.toContain('canary');
+    }
+  });
+
   it('admits what is legal and suspicious, with warnings', async () => {
     const rules = [{ paths: [{ pathPrefix: '/', backend: 'nobody' }] }];
     const { status, warnings } = await create('HTTPServer', 'suspicious', { port: 81, rules });
