@@ -19,7 +19,7 @@ import type { CompiledUnit } from './result.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { insideOf } from './tenancy/servers.ts';
 import { takePools } from './upstreams.ts';
-import { takeValues, valuesIn } from './values.ts';
+import { rejectedByProxies, takeValues, valuesIn } from './values.ts';
 
 /** State of a pipeline for objects that refer to it. It does not change with the content of the pipeline. */
 export type PipelineState = 'missing' | 'refused' | 'sound';
@@ -289,7 +289,7 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
     spec.refused ||
     incomplete ||
     diagnostics.some(
-      ({ severity, code }) => severity === 'error' && !emptiesPool.has(code) && code !== 'PolicyNotCompiled',
+      ({ severity, code }) => severity === 'error' && !emptiesPool.has(code) && !rejectedByProxies.has(code),
     )
   ) {
     return { ...nothing, diagnostics };

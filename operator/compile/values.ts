@@ -48,6 +48,9 @@ interface ValueFilter {
   readonly place: Place;
 }
 
+/** With these errors the unit is still sent. Proxies reject it and keep their previous version. */
+export const rejectedByProxies: ReadonlySet<Diagnostic['code']> = new Set(['PolicyNotCompiled', 'ValueInvalid']);
+
 export function takeValues(read: Reader, filter: ValueFilter): TakenValues {
   const taken = takeReferences(read, filter);
   const { regoField } = filter.schema;
@@ -69,7 +72,7 @@ function withCompiledPolicy(
   const secret = valueFrom.secretKeyRef !== undefined;
   const found = compiledPolicy(read, { base64, secret }, { ...place, path: `${place.path}.${field}` });
   if (found === null) return taken;
-  if (!('cell' in found)) return { ...taken, findings: [found] };
+  if (!('cell' in found)) return { ...taken, findings: [...(taken.findings ?? []), found] };
   return { ...taken, spec: { ...spec, [field]: { valueFrom } }, values: { ...taken.values, [id]: found } };
 }
 
@@ -78,6 +81,7 @@ function takeReferences(read: Reader, filter: ValueFilter): TakenValues {
   if (uses.length === 0) return nothing;
   const values: Record<string, FoundValue> = {};
   const missing: Diagnostic[] = [];
+  const findings: Diagnostic[] = [];
   const user: ValueUser = {
     origin: filter.source.origin,
     withoutFiles: filter.schema.runsModule === true ? withoutModules : withoutFiles,
@@ -89,10 +93,24 @@ function takeReferences(read: Reader, filter: ValueFilter): TakenValues {
     const refused =
       filter.schema.runsModule === true ? moduleRefusal(read, source, user.origin.namespace, place) : null;
     const found = refused ?? valueOf(read, source, user, place);
-    if ('cell' in found) values[sourceId(source)] = found;
-    else missing.push(byText === true ? { ...found, path: field } : found);
+    if (!('cell' in found)) {
+      missing.push(byText === true ? { ...found, path: field } : found);
+      continue;
+    }
+    values[sourceId(source)] = found;
+    for (const [message, code] of filter.schema.checkValue?.(filter.spec, formatPath(path), found.base64) ?? []) {
+      findings.push(diagnostic(code ?? 'ValueInvalid', object, field, `${titleOf(source, user.origin)} ${message}`));
+    }
   }
-  return { values, missing };
+  return { values, missing, findings };
+}
+
+function titleOf({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: Origin): string {
+  const reference = secretKeyRef ?? configMapKeyRef;
+  if (reference === undefined) return JSON.stringify(file);
+  const { key, name, namespace = '' } = reference;
+  const kind = secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
+  return `key ${JSON.stringify(key)} of ${kind} ${namespace === '' ? origin.namespace : namespace}/${name}`;
 }
 
 const nothing: TakenValues = { missing: [] };

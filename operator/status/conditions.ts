@@ -65,6 +65,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'PipelineInvalid',
   'GlobalFilterNotFound',
   'ValueNotFound',
+  'ValueInvalid',
   'ModuleNotAllowed',
   'PolicyNotCompiled',
   'ServiceNotFound',

@@ -8,6 +8,13 @@ export const filterDiagnostics = {
       'A filter refers to a Secret, a ConfigMap or a file that does not exist, cannot be read, or does not have the key.',
     remedy: 'Create what the message names, or correct the name. Until then the pipeline answers 503.',
   },
+  ValueInvalid: {
+    severity: 'error',
+    title: 'Value of a filter is malformed',
+    cause: 'A filter cannot read the users or the table in a Secret, a ConfigMap or a file.',
+    remedy:
+      'Correct the line that the message names. Until then, running proxies keep the previous version of the pipeline, and others answer 503.',
+  },
   ModuleNotAllowed: {
     severity: 'error',
     title: 'Module of a filter is not allowed',

@@ -25,6 +25,9 @@ export interface InactiveField {
   readonly protects: boolean;
 }
 
+/** The message follows the name of the source and must not quote the value. Without a code it is ValueInvalid. */
+export type ValueFinding = readonly [message: string, code?: 'SuspiciousValue'];
+
 export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly description: string;
@@ -62,6 +65,11 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly counts?: (spec: Readonly<Record<string, unknown>>) => boolean;
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
   readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];
+  /**
+   * Checks what a field, such as `basicAuth.users`, takes from a Secret, a ConfigMap or a file. The unit is sent anyway,
+   * so `create` must throw for an invalid value. Proxies then keep their previous version.
+   */
+  readonly checkValue?: (spec: z.infer<S>, field: string, base64: string) => readonly ValueFinding[];
   /** What a valid spec does here and not in Easegress, with the remedy, for whoever brings objects from there. */
   readonly unlikeEasegress?: (spec: z.infer<S>) => [path: string, message: string][];
 }

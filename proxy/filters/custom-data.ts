@@ -6,7 +6,7 @@
 //     bob: {plan: free}                                                  plan: gold
 
 import type { ValueSource } from '#proxy/primitives/sourced-text.ts';
-import { parseYaml } from '#proxy/template/yaml.ts';
+import { lineOfEntry, parseYaml } from '#proxy/template/yaml.ts';
 import { Fault } from '#proxy/template/errors.ts';
 
 /** Name of the ConfigMap or Secret. */
@@ -39,19 +39,34 @@ export function readEntries(text: string): ReadonlyMap<string, Entry> {
     throw error;
   }
   if (data === null) return new Map();
-  if (Array.isArray(data)) return new Map(data.map(listedEntry));
-  if (!isMap(data)) throw new CustomDataError('is neither a map nor a list');
-  return new Map(Object.entries(data).map(([name, fields]) => [name, textsOf(name, fields)]));
+  if (!Array.isArray(data) && !isMap(data)) throw new CustomDataError('is neither a map nor a list');
+  const entries = new Map<string, Entry>();
+  for (const [key, fields] of Array.isArray(data) ? (data as unknown[]).entries() : Object.entries(data)) {
+    const name = typeof key === 'string' ? key : listedName(fields);
+    if (typeof name !== 'string') throw new CustomDataError(`has an entry without \`name\` ${placeOf(text, key)}`);
+    if (!isMap(fields)) throw new CustomDataError(`has an entry ${placeOf(text, key)} that is not a map`);
+    entries.set(name, textsOf(fields));
+  }
+  return entries;
 }
 
-function listedEntry(fields: unknown, index: number): [string, Entry] {
-  const name = isMap(fields) ? (fields['name'] ?? fields['key']) : undefined;
-  if (typeof name !== 'string') throw new CustomDataError(`has an entry without \`name\` (number ${index + 1})`);
-  return [name, textsOf(name, fields)];
+/** Locates an entry of valid data in messages, as in `on line 3`. Names are not shown, because they may be API keys. */
+export function entryPlace(text: string, name: string): string {
+  const data = parseYaml(text, { asTexts: true });
+  return placeOf(text, Array.isArray(data) ? data.findLastIndex((fields) => listedName(fields) === name) : name);
 }
 
-function textsOf(name: string, fields: unknown): Entry {
-  if (!isMap(fields)) throw new CustomDataError(`has an entry ${JSON.stringify(name)} that is not a map`);
+function placeOf(text: string, key: string | number): string {
+  const line = lineOfEntry(text, key);
+  if (line !== null) return `on line ${line}`;
+  return typeof key === 'number' ? `(number ${key + 1})` : '(line unknown)';
+}
+
+function listedName(fields: unknown): unknown {
+  return isMap(fields) ? (fields['name'] ?? fields['key']) : undefined;
+}
+
+function textsOf(fields: Readonly<Record<string, unknown>>): Entry {
   return Object.fromEntries(
     Object.entries(fields).filter((field): field is [string, string] => typeof field[1] === 'string'),
   );

@@ -5,11 +5,21 @@ import { hashFault, isHash } from './password-hash.ts';
 /** Stored password by name. */
 export type Users = ReadonlyMap<string, string>;
 
-/** The message follows the name of the field, and shows names but no passwords. */
+/** The message follows the name of the field, and shows nothing of the file. */
 export class UserFileError extends Error {}
 
+export interface UserEntry {
+  readonly name: string;
+  readonly password: string;
+  /** Locates the user in messages, as in `on line 3`. */
+  readonly place: () => string;
+}
+
 export function readUsers(text: string): Users {
-  const users = new Map<string, string>();
+  return usersFrom(userLines(text));
+}
+
+export function* userLines(text: string): Iterable<UserEntry> {
   for (const [index, indented] of text
     .replace(/^\uFEFF/, '')
     .split(/\r\n?|\n/)
@@ -18,18 +28,20 @@ export function readUsers(text: string): Users {
     if (line === '' || line.startsWith('#')) continue;
     const colon = line.indexOf(':');
     if (colon < 1) throw new UserFileError(`has no \`name:hash\` on line ${index + 1}, as htpasswd writes it`);
-    addUser(users, line.slice(0, colon), line.slice(colon + 1), `on line ${index + 1}`);
+    yield { name: line.slice(0, colon), password: line.slice(colon + 1), place: () => `on line ${index + 1}` };
   }
-  return users;
 }
 
-/** `place` locates the user in error messages. */
-export function addUser(users: Map<string, string>, name: string, text: string, place: string): void {
-  const stored = storedPassword(text);
-  const fault = hashFault(stored);
-  if (fault !== null) throw new UserFileError(`has a user ${place} whose password ${fault}`);
-  // As in Apache, the first entry for a name wins.
-  if (!users.has(name)) users.set(name, stored);
+export function usersFrom(entries: Iterable<UserEntry>): Users {
+  const users = new Map<string, string>();
+  for (const { name, password, place } of entries) {
+    const stored = storedPassword(password);
+    const fault = hashFault(stored);
+    if (fault !== null) throw new UserFileError(`has a user ${place()} whose password ${fault}`);
+    // As in Apache, the first entry for a name wins.
+    if (!users.has(name)) users.set(name, stored);
+  }
+  return users;
 }
 
 /**

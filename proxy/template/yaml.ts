@@ -62,6 +62,27 @@ export function parseYaml(text: string, { asTexts = false, inserted = [] }: Yaml
   return documents[0] ?? null;
 }
 
+/** Line of a top-level key or list index in valid YAML. Null for a key that is escaped or merged in. */
+export function lineOfEntry(source: string, entry: string | number): number | null {
+  let depth = 0;
+  let index = -1;
+  for (const event of parseEvents(source, { maxDepth })) {
+    if (event.type === documentEvent) continue;
+    if (event.type === popEvent) {
+      depth--;
+      continue;
+    }
+    if (depth === 1) {
+      index++;
+      const start = 'start' in event ? event.start : 'valueStart' in event ? event.valueStart : event.anchorStart;
+      const key = index % 2 === 0 && 'valueEnd' in event ? source.slice(start, event.valueEnd) : null;
+      if (start >= 0 && (entry === index || entry === key)) return source.slice(0, start).split(/\r\n?|\n/).length;
+    }
+    if ('start' in event) depth++;
+  }
+  return null;
+}
+
 function lineOf(error: unknown): string {
   const mark = (error as { mark?: { line?: unknown } } | null)?.mark;
   return typeof mark?.line === 'number' ? ` (line ${mark.line + 1})` : '';

@@ -43,3 +43,58 @@ describe('users of Easegress', () => {
     expect(await statuses(world, port)).toEqual([401, 200]);
   });
 });
+
+describe('malformed data of a filter', () => {
+  it('is reported with its line, while the previous users stay valid', async () => {
+    const port = await reservePort();
+    const manifests = { 'web.yaml': guarded(port, { userFile: 'users' }), users: '# staff\nada:abnqrLigH.z/s\n' };
+    await using world = await startWorld({ manifests, via: 'in-process' });
+    const findings = (): string => JSON.stringify([...world.control.statuses.all.values()]);
+    expect(findings()).toContain('has a DES hash on line 2');
+    await world.write('users', 'bob:x\n\ncanary\n');
+    expect(findings()).toMatch(/ValueInvalid[^}]*on line 3/);
+    expect(findings()).not.toContain('canary');
+    expect(await statuses(world, port)).toEqual([401, 200]);
+    await world.write('users', 'bob:x\n');
+    expect(findings()).not.toContain('ValueInvalid');
+    expect(await statuses(world, port)).toEqual([401, 401]);
+  });
+
+  const filters = {
+    Secret: { kind: 'Validator', basicAuth: { mode: 'ETCD', etcdPrefix: 'all/' } },
+    ConfigMap: {
+      kind: 'HeaderLookup',
+      headerKey: 'A',
+      etcdPrefix: 'all/',
+      headerSetters: [{ etcdKey: 'b', headerKey: 'B' }],
+    },
+  };
+
+  it.each([
+    ['Secret', '2: {password: x}\n"1": {password: $9$canary}', 'has a user on line 2 whose password'],
+    ['Secret', '- key: a\n  password: x\n- key: canary', 'has a user on line 3 whose password is empty'],
+    ['Secret', 'a: {password: x}\ncanary: x', 'has an entry on line 2 that is not a map'],
+    ['ConfigMap', 'a: {}\nb: canary: x', 'cannot be read: invalid YAML (line 2)'],
+    ['ConfigMap', '- name: a\n- b: canary', 'has an entry without `name` on line 2'],
+    ['ConfigMap', 'a: {}\ncanary: {b: "\\n"}', 'has an entry on line 2 whose `b` has line breaks'],
+  ] as const)('in a %s with %j lets nobody in', async (kind, all, message) => {
+    const port = await reservePort();
+    const data = {
+      apiVersion: 'v1',
+      kind,
+      metadata: { name: 'custom-data' },
+      [kind === 'Secret' ? 'stringData' : 'data']: { all },
+    };
+    const web = manifest(
+      server('web', port, [route('/', 'p')]),
+      pipeline('p', [{ name: 'f', ...filters[kind] }, answer]),
+      data,
+    );
+    await using world = await startWorld({ manifests: { 'web.yaml': web }, via: 'in-process' });
+    const reported = [...world.control.statuses.all.values()];
+    const found = reported.flatMap(({ diagnostics }) => diagnostics).find(({ code }) => code === 'ValueInvalid');
+    expect(found?.message).toContain(`key "all" of ${kind} default/custom-data ${message}`);
+    expect(JSON.stringify(reported)).not.toContain('canary');
+    expect(await statuses(world, port)).toEqual([503, 503]);
+  });
+});

@@ -61,8 +61,8 @@ describe('HeaderLookup', () => {
     [{ data, etcdPrefix: 'a/' }, 'exclude each other'],
     [{ data: 'a: b: c' }, 'invalid YAML (line 1)'],
     [{ data: 'ada' }, 'neither a map nor a list'],
-    [{ data: 'ada: gold' }, 'an entry "ada" that is not a map'],
-    [{ data: '[{plan: gold}]' }, 'without `name` (number 1)'],
+    [{ data: 'ada: gold' }, 'an entry on line 1 that is not a map'],
+    [{ data: '[{plan: gold}]' }, 'without `name` on line 1'],
   ])('says what is wrong with %j', (spec, message) => {
     const { schema } = headerLookup;
     const found = schema.check?.(schema.spec.parse({ headerKey: 'X-User', headerSetters, ...spec })) ?? [];

@@ -3,11 +3,11 @@
 
 import { type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
-import { CustomDataError, type Entry, readEntries, splitPrefix } from '../custom-data.ts';
+import { splitPrefix } from '../custom-data.ts';
 import { fileText } from '../file-text.ts';
 import { type HeaderLookupSpec, headerLookupSchema, sourceOfPrefix } from './schema.ts';
+import { readTable, type Table } from './table.ts';
 
 export const headerLookup = defineFilter({
   schema: headerLookupSchema,
@@ -39,27 +39,9 @@ export const headerLookup = defineFilter({
   },
 });
 
-const readOnce = parsedOnce(readEntries);
-
-function entriesOf(spec: HeaderLookupSpec, scope: FilterScope): ReadonlyMap<string, Entry> {
-  const { headerSetters, data = '', etcdPrefix = '' } = spec;
+function entriesOf({ headerSetters, data = '', etcdPrefix = '' }: HeaderLookupSpec, scope: FilterScope): Table {
   const source = sourceOfPrefix(etcdPrefix);
-  try {
-    const entries = readOnce(fileText(scope.bytes(source === null ? data : { valueFrom: source })));
-    for (const { etcdKey } of headerSetters) checkValues(entries, etcdKey);
-    return entries;
-  } catch (error) {
-    if (error instanceof CustomDataError)
-      throw new Error(`\`${source === null ? 'data' : 'etcdPrefix'}\` ${error.message}`, { cause: error });
-    throw error;
-  }
-}
-
-function checkValues(entries: ReadonlyMap<string, Entry>, field: string): void {
-  for (const [name, entry] of entries) {
-    // oxlint-disable-next-line no-control-regex -- they are what must not be there (RFC 9110 5.5)
-    if (!Object.hasOwn(entry, field) || !/[\0-\x1f\x7f]/.test(entry[field] ?? '')) continue;
-    const where = `an entry ${JSON.stringify(name)} whose \`${field}\``;
-    throw new CustomDataError(`has ${where} has line breaks, which no header can have`);
-  }
+  const table = readTable(fileText(scope.bytes(source === null ? data : { valueFrom: source })), headerSetters);
+  if (typeof table === 'string') throw new Error(`\`${source === null ? 'data' : 'etcdPrefix'}\` ${table}`);
+  return table;
 }

@@ -4,8 +4,10 @@ import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { list, regexpField, requiredText, text } from '#proxy/primitives/fields.ts';
 import { namesSource, sourced } from '#proxy/primitives/sourced-text.ts';
-import { CustomDataError, customDataSource, readEntries } from '../custom-data.ts';
+import { customDataSource } from '../custom-data.ts';
+import { fileText } from '../file-text.ts';
 import { headerName } from '../header-schema.ts';
+import { readTable } from './table.ts';
 
 /** Servers get to see the data, so it cannot come from a Secret. */
 export const sourceOfPrefix = (prefix: string) => customDataSource(prefix, 'configMapKeyRef');
@@ -47,13 +49,12 @@ export const headerLookupSchema = defineFilterSchema({
     if (data === '' && sourceOfPrefix(etcdPrefix) === null) {
       return [['data', 'there are no entries; set `data`, or `etcdPrefix` for a key of ConfigMap `custom-data`']];
     }
-    try {
-      if (typeof data === 'string') readEntries(data);
-      return [];
-    } catch (error) {
-      if (error instanceof CustomDataError) return [['data', `\`data\` ${error.message}`]];
-      throw error;
-    }
+    const table = typeof data === 'string' ? readTable(data, []) : null;
+    return typeof table === 'string' ? [['data', `\`data\` ${table}`]] : [];
+  },
+  checkValue: ({ headerSetters }, _, base64) => {
+    const table = readTable(fileText(Buffer.from(base64, 'base64')), headerSetters);
+    return typeof table === 'string' ? [[table]] : [];
   },
 });
 

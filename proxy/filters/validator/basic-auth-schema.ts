@@ -3,9 +3,10 @@
 import { z } from 'zod';
 import { text } from '#proxy/primitives/fields.ts';
 import { namesSource, sourced, type ValueSource } from '#proxy/primitives/sourced-text.ts';
-import { readUsers, UserFileError } from '#proxy/passwords/user-file.ts';
+import { userLines } from '#proxy/passwords/user-file.ts';
 import { customDataSource } from '../custom-data.ts';
 import { checkLdap, ldapSchema } from './ldap-schema.ts';
+import { checkUsers } from './user-lists.ts';
 
 export const sourceOfFile = (file: string): ValueSource | null => (file === '' ? null : { file });
 
@@ -46,7 +47,7 @@ export type BasicAuthSpec = z.infer<typeof basicAuthSchema>;
 /** The fields that have users, by mode. */
 const fieldsOf = { FILE: ['users', 'userFile'], ETCD: ['etcdPrefix'], LDAP: ['ldap'] } as const;
 
-export function checkBasicAuth(spec: BasicAuthSpec): [string, string][] {
+export function checkBasicAuth(spec: BasicAuthSpec): [path: string, message: string, code?: 'SuspiciousValue'][] {
   const path = 'basicAuth';
   const { mode, users = '', ldap } = spec;
   const allowed: readonly string[] = fieldsOf[mode];
@@ -64,11 +65,6 @@ export function checkBasicAuth(spec: BasicAuthSpec): [string, string][] {
   if (stated.length === 0)
     return [[path, `there are no users; set ${allowed.map((field) => `\`${field}\``).join(' or ')}`]];
   if (ldap !== undefined) return checkLdap(ldap, `${path}.ldap`);
-  try {
-    if (typeof users === 'string') readUsers(users);
-    return [];
-  } catch (error) {
-    if (error instanceof UserFileError) return [[`${path}.users`, `\`users\` ${error.message}`]];
-    throw error;
-  }
+  if (typeof users !== 'string') return [];
+  return checkUsers(userLines(users)).map(([message, ...code]) => [`${path}.users`, `\`users\` ${message}`, ...code]);
 }

@@ -3,13 +3,14 @@
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { isPassword, isSlow } from '#proxy/passwords/password-hash.ts';
 import { slowHashes } from '#proxy/passwords/slow-hashes.ts';
-import { addUser, readUsers, UserFileError, type Users } from '#proxy/passwords/user-file.ts';
+import { readUsers, UserFileError, type Users, usersFrom } from '#proxy/passwords/user-file.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
-import { CustomDataError, readEntries } from '../custom-data.ts';
+import { CustomDataError } from '../custom-data.ts';
 import { fileText } from '../file-text.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
 import { Directory } from './directory.ts';
+import { usersInData } from './user-lists.ts';
 import type { Verdict } from './verdicts.ts';
 
 /** Returns the result, or a function that looks it up and resolves to null if that fails. */
@@ -42,7 +43,7 @@ function inFile(users: Users): PasswordSource {
 }
 
 const usersOfFile = parsedOnce(readUsers);
-const usersOfData = parsedOnce(usersIn);
+const usersOfData = parsedOnce((text) => usersFrom(usersInData(text)));
 
 function usersOf({ users = '', userFile = '', etcdPrefix = '' }: BasicAuthSpec, scope: FilterScope): Users {
   const file = sourceOfFile(userFile);
@@ -55,14 +56,4 @@ function usersOf({ users = '', userFile = '', etcdPrefix = '' }: BasicAuthSpec, 
     if (!(error instanceof UserFileError) && !(error instanceof CustomDataError)) throw error;
     throw new Error(`\`basicAuth.${field}\` ${error.message}`, { cause: error });
   }
-}
-
-/** As Easegress has them in etcd: `{key, username, password}`, in which `username` may be missing. */
-function usersIn(text: string): Users {
-  const users = new Map<string, string>();
-  let number = 0;
-  for (const [name, { key = name, username = key, password = '' }] of readEntries(text)) {
-    addUser(users, username, password, `(number ${++number})`);
-  }
-  return users;
 }

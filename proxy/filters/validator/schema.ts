@@ -8,6 +8,7 @@ import { signerSchema } from '../signer-schema.ts';
 import { basicAuthSchema, checkBasicAuth, defaultRealm } from './basic-auth-schema.ts';
 import { checkJwt, jwtSchema } from './jwt-schema.ts';
 import { checkOAuth2, defaultCacheDuration, oauth2Schema } from './oauth2-schema.ts';
+import { checkUserData, checkUserFile } from './user-lists.ts';
 import { valuesSchema } from './values-schema.ts';
 
 const spec = z.strictObject({
@@ -49,6 +50,10 @@ export const validatorSchema = defineFilterSchema({
       ...(oauth2 === undefined ? [] : checkOAuth2(oauth2)),
       ...(basicAuth === undefined ? [] : checkBasicAuth(basicAuth)),
     ];
+  },
+  checkValue: (_, field, base64) => {
+    if (field === 'basicAuth.etcdPrefix') return checkUserData(base64);
+    return field === 'basicAuth.users' || field === 'basicAuth.userFile' ? checkUserFile(base64) : [];
   },
   unlikeEasegress: ({ basicAuth, oauth2 }) => {
     const found: [string, string][] = [];

@@ -1,0 +1,38 @@
+// Reads and checks the users of basic authentication, for both the operator and the proxy.
+
+import type { ValueFinding } from '#proxy/contract/filter-schema.ts';
+import { isDes } from '#proxy/passwords/password-hash.ts';
+import { type UserEntry, UserFileError, userLines, usersFrom } from '#proxy/passwords/user-file.ts';
+import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
+import { CustomDataError, entryPlace, readEntries } from '../custom-data.ts';
+import { fileText } from '../file-text.ts';
+
+/** As Easegress has them in etcd: `{key, username, password}`, in which `username` may be missing. */
+export function* usersInData(text: string): Iterable<UserEntry> {
+  for (const [name, { key = name, username = key, password = '' }] of readEntries(text)) {
+    yield { name: username, password, place: () => entryPlace(text, name) };
+  }
+}
+
+/** `entries` may throw while they are read. */
+export function checkUsers(entries: Iterable<UserEntry>): ValueFinding[] {
+  try {
+    const list = [...entries];
+    const users = usersFrom(list);
+    const weak = list.find(({ name }) => isDes(users.get(name) ?? ''));
+    if (weak === undefined) return [];
+    const remedy = 'create a new one with `htpasswd -B`, or put `{PLAIN}` before it if it is a cleartext password';
+    return [
+      [
+        `has a DES hash ${weak.place()}, which checks only the first 8 bytes of a password; ${remedy}`,
+        'SuspiciousValue',
+      ],
+    ];
+  } catch (error) {
+    if (error instanceof UserFileError || error instanceof CustomDataError) return [[error.message]];
+    throw error;
+  }
+}
+
+export const checkUserFile = parsedOnce((base64) => checkUsers(userLines(fileText(Buffer.from(base64, 'base64')))));
+export const checkUserData = parsedOnce((base64) => checkUsers(usersInData(fileText(Buffer.from(base64, 'base64')))));
