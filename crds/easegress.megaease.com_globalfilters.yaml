@@ -209,6 +209,7 @@ spec:
                             enum:
                               - random
                               - exponential
+                              - Exponential
                             description: '`random` keeps the base delay, `exponential` multiplies it by 1.5 after each attempt.'
                           randomizationFactor:
                             type: number
@@ -480,6 +481,7 @@ spec:
                             enum:
                               - random
                               - exponential
+                              - Exponential
                             description: '`random` keeps the base delay, `exponential` multiplies it by 1.5 after each attempt.'
                           randomizationFactor:
                             type: number

@@ -42,7 +42,7 @@ function retryOf(policy: PolicyOf<'Retry'>, codes: number[]): NonNullable<Upstre
   return {
     attempts: policy.maxAttempts,
     wait: durationMs(policy.waitDuration),
-    growth: policy.backOffPolicy === 'exponential' ? 1.5 : 1,
+    growth: policy.backOffPolicy.toLowerCase() === 'exponential' ? 1.5 : 1,
     jitter: policy.randomizationFactor,
     ...(policy.retryNonIdempotent ? { anyMethod: true } : {}),
     codes,

@@ -12,8 +12,9 @@ const retrySchema = z.strictObject({
   kind: z.literal('Retry').meta({ description: 'Retries failed attempts.' }),
   maxAttempts: integer('Maximum number of attempts, including the first.', 1, 1000).default(3),
   waitDuration: durationField('Base delay between attempts.').default('500ms'),
+  // Easegress's documentation also writes `Exponential`.
   backOffPolicy: z
-    .enum(['random', 'exponential'])
+    .enum(['random', 'exponential', 'Exponential'])
     .meta({ description: '`random` keeps the base delay, `exponential` multiplies it by 1.5 after each attempt.' })
     .default('random'),
   randomizationFactor: z

@@ -1,0 +1,1 @@
+Pipeline/default/shop: Accepted, ResolvedRefs, Programmed
