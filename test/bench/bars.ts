@@ -48,6 +48,8 @@ const bars: readonly Bar[] = [
   { ...ours, row: 'http2', what: `HTTP/2 over TLS: ${request} / nginx`, bar: 1.3 },
   { ...ours, row: 'grpc', what: 'gRPC unary: CPU per call / Envoy', peer: 'envoy', bar: 0.6 },
   { ...ours, row: 'gzip', what: `gzip of 64 KiB: ${request} / nginx`, bar: 1.1 },
+  { ...ours, row: 'cache-1k', what: `cache hit, 1 KiB: ${request} / nginx`, bar: 1.2 },
+  { ...ours, row: 'cache-64k', what: `cache hit, 64 KiB: ${request} / nginx`, bar: 1.2 },
   { ...ours, row: 'crowd', what: '1,000 connections: p99 / nginx', of: p99, bar: 2 },
   { ...ours, row: 'ecdsa', what: 'handshake, ECDSA P-256: CPU / nginx', bar: 1.5 },
   { ...ours, row: 'rsa', what: 'handshake, RSA 2048: CPU / nginx', bar: 1.5 },

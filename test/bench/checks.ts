@@ -24,6 +24,7 @@ export async function brokenPromises(
     const { name } = contestant.peer;
     try {
       faults.push(...(await checkAnswer(contestant, row)), ...(await checkTls(contestant, row)));
+      if (row.cached === true && !(await isHit(contestant, row))) faults.push(`${name} did not answer from its cache`);
       if (row.name === 'base') {
         const differences = await forwardedHeaders(contestant.peer, dir);
         faults.push(...differences.map((difference) => `${name} forwarded ${difference}`));
@@ -63,6 +64,12 @@ async function checkAnswer({ peer, port }: Contestant, row: Row): Promise<string
   if (row.traffic === 'calls' && answer.trailers['grpc-status'] !== '0')
     faults.push(`${peer.name} lost the trailers of a call`);
   return faults;
+}
+
+async function isHit({ port }: Contestant, row: Row): Promise<boolean> {
+  const response = await fetch(`http://127.0.0.1:${port}${row.path}`);
+  await response.arrayBuffer();
+  return /\bhit\b/i.test(response.headers.get('cache-status') ?? '');
 }
 
 async function checkTls({ peer, port }: Contestant, row: Row): Promise<string[]> {

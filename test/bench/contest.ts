@@ -67,6 +67,7 @@ function taskOf(row: Row, certificates: BenchCertificates): Task {
   return {
     hosts: row.hosts,
     gzip: row.gzip,
+    cached: row.cached === true,
     certificate: row.tls === 'none' ? null : certificates[row.tls],
     grpc: row.traffic === 'calls',
     large: row.path === '/10m',

@@ -12,6 +12,7 @@ import type { Row } from './rows.ts';
 export const bodies: Readonly<Record<Row['path'], Buffer>> = {
   '/': Buffer.from('x'.repeat(109) + '\n'),
   '/10k': Buffer.alloc(10_000, 'f'),
+  '/1k': Buffer.from('k'.repeat(1023) + '\n'),
   '/64k': Buffer.from('y'.repeat(65535) + '\n'),
   '/text': Buffer.from(JSON.stringify(Array.from({ length: 1000 }, (_, id) => order(id))).slice(0, 65_536)),
   '/10m': Buffer.from('z'.repeat(10_000_000 - 1) + '\n'),

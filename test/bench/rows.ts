@@ -20,7 +20,9 @@ export interface Row {
   readonly name: string;
   readonly title: string;
   readonly traffic: Traffic;
-  readonly path: '/' | '/10k' | '/64k' | '/text' | '/10m' | '/bench.Echo/Unary.call';
+  readonly path: '/' | '/1k' | '/10k' | '/64k' | '/text' | '/10m' | '/bench.Echo/Unary.call';
+  /** The gateways answer from their caches. */
+  readonly cached?: true;
   readonly connections: number;
   /** Requests at a time on each connection; more than one with HTTP/2 only. */
   readonly streams: number;
@@ -46,6 +48,8 @@ const plain = {
   peers: everybody,
   cores: '1',
 } as const;
+
+const cached = { ...plain, cached: true, peers: [nginx, easegress] } as const;
 
 export const rows: readonly Row[] = [
   { ...plain, name: 'base', title: 'HTTP/1.1: 64 connections, 110-byte answers' },
@@ -90,6 +94,8 @@ export const rows: readonly Row[] = [
     gzip: 4,
     peers: [nginx, easegress],
   },
+  { ...cached, name: 'cache-1k', title: 'Cache hits of 1 KiB', path: '/1k' },
+  { ...cached, name: 'cache-64k', title: 'Cache hits of 64 KiB', path: '/64k' },
   { ...plain, name: 'crowd', title: 'HTTP/1.1: 1,000 connections, 110-byte answers', connections: 1000 },
   {
     ...plain,

@@ -65,7 +65,7 @@ spec:
     kind: Proxy${task.gzip === undefined ? '' : `\n    compression: { levels: { gzip: ${task.gzip} } }`}
 ${task.large ? '    serverMaxBodySize: -1\n' : ''}    pools:
     - servers: [{ url: "${task.grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort}" }]
-`;
+${task.cached === true ? '      memoryCache: { expiration: 1h }\n' : ''}`;
 }
 
 function fileServer(root: string): string {

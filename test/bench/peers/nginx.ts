@@ -23,6 +23,7 @@ http {
   client_body_temp_path ${dir}/body; proxy_temp_path ${dir}/proxy; fastcgi_temp_path ${dir}/fcgi; uwsgi_temp_path ${dir}/uwsgi; scgi_temp_path ${dir}/scgi;
   ${task.gzip === undefined ? '' : `gzip on; gzip_types text/plain; gzip_vary on; gzip_comp_level ${task.gzip};`}
   server_names_hash_max_size 8192; server_names_hash_bucket_size 128;
+  ${task.cached === true ? cache(dir) : ''}
   keepalive_requests 1000000000; keepalive_timeout 60s;
   upstream origin { server 127.0.0.1:${upstreamPort}; keepalive 1024; keepalive_requests 1000000000; }
   ${task.root === undefined ? '' : `root ${task.root}; sendfile on; tcp_nopush on; open_file_cache max=100;`}
@@ -33,6 +34,12 @@ http {
     return ['nginx', '-p', dir, '-c', file];
   },
 };
+
+/** `open_file_cache` saves nginx from opening the cached file for every hit. */
+function cache(dir: string): string {
+  return `proxy_cache_path ${dir}/cache keys_zone=bench:10m; proxy_cache bench; proxy_cache_valid 200 1h; proxy_cache_lock on;
+  open_file_cache max=16; add_header Cache-Status $upstream_cache_status;`;
+}
 
 function servers({ task, port }: PeerArgs, location: string): string {
   const listen = `listen 127.0.0.1:${port}`;

@@ -4,6 +4,8 @@
 export interface Task {
   /** 0 = one route for any host; else that many exact hosts `h<i>.test`, each with a route of its own. */
   readonly hosts: number;
+  /** Responses are cached for an hour. */
+  readonly cached?: boolean;
   /** TLS with HTTP/2 and HTTP/1.1 offered by ALPN; null = cleartext. */
   readonly certificate: CertificateFiles | null;
   /** HTTP/2 in cleartext on both sides, as between gRPC services of one cluster. */
