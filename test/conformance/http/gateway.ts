@@ -52,6 +52,7 @@ function laneManifest(index: number, lane: Lane, hasty: boolean): string {
   const paths = [
     route('/admin', to('denied')),
     route('/limited', to('limited')),
+    route('/cached/', to('cached')),
     route('/named', to('named')),
     route('/kept', to('kept')),
     route('/nowhere', to('nowhere')),
@@ -93,6 +94,7 @@ function laneManifest(index: number, lane: Lane, hasty: boolean): string {
     pipeline(to('moved'), [
       { name: 'moved', kind: 'Redirector', match: '^/moved/(.*)', matchPart: 'path', replacement: '/new/$1' },
     ]),
+    proxying(to('cached'), originPort, { memoryCache: {} }),
     proxying(to('named'), originPort, { setUpstreamHost: true }),
     proxying(to('kept'), originPort, {
       servers: [{ url: `http://127.0.0.1:${originPort}`, keepHost: true }],

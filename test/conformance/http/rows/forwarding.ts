@@ -1,41 +1,10 @@
 // What fields become on their way, what is told about the client, and what is logged: rows 59 to 61, 112, 119 to 123,
-// 125, 146, 157, 159, 160; and rows 148 to 152, which say what a cache must not do.
+// 125, 146, 157, 159, 160.
 
-import {
-  answerBody,
-  answered,
-  answerField,
-  originField,
-  originGot,
-  originLacks,
-  served,
-  all,
-} from '../expectations.ts';
+import { answerBody, answered, answerField, originField, originGot, originLacks, served } from '../expectations.ts';
 import { valuesOf } from '../messages.ts';
-import type { Case, Row } from '../row.ts';
-import { get, message, ok } from './requests.ts';
-
-const nothingStored = 'nothing is stored yet; to be asked again with `memoryCache`';
-
-/** Two requests one after the other, and what the origin's second answer is: nothing of the first may be in it. */
-function asked(requests: readonly string[], answers: readonly string[], heads: readonly number[] = []): Case {
-  let count = 0;
-  return {
-    client: async (client) => {
-      for (const [index, request] of requests.entries()) {
-        await client.send(request);
-        await client.answered(index + 1);
-      }
-    },
-    origin: (side) => void side.send(answers[count++] ?? ''),
-    answers: requests.length,
-    heads,
-    expect: [originGot(requests.length)],
-  };
-}
-
-const sized = (body: string, ...fields: readonly string[]): string =>
-  ok([`Content-Length: ${body.length}`, ...fields], body);
+import type { Row } from '../row.ts';
+import { get, message } from './requests.ts';
 
 export const forwarding: readonly Row[] = [
   {
@@ -328,79 +297,6 @@ export const forwarding: readonly Row[] = [
           expect: [answered(400), originGot(0)],
         },
       ];
-    },
-  },
-  {
-    row: 148,
-    id: 'no-store-private',
-    source: '9111 5.2',
-    note: nothingStored,
-    cases: (draw) =>
-      ['Cache-Control: private, max-age=60', 'Cache-Control: no-store', 'Cache-Control: max-age=60'].map((field) => {
-        const path = draw.path();
-        const client = [get(path, 'Authorization: Bearer one'), get(path, 'Authorization: Bearer two')];
-        const one = asked(client, [sized('first', field), sized('second', field)]);
-        return { ...one, name: field, expect: [...one.expect, answerBody('second', 1)] };
-      }),
-  },
-  {
-    row: 149,
-    id: 'vary-star',
-    source: '9111 4.1',
-    note: nothingStored,
-    cases: (draw) => {
-      const path = draw.path();
-      const fields = ['Vary: *', 'Cache-Control: max-age=60'];
-      const one = asked([get(path), get(path)], [sized('first', ...fields), sized('second', ...fields)]);
-      return [{ ...one, expect: [...one.expect, answerBody('second', 1)] }];
-    },
-  },
-  {
-    row: 150,
-    id: 'cache-key',
-    source: '9111 4',
-    note: nothingStored,
-    cases: (draw) => {
-      const path = draw.path();
-      const evil = `${draw.word()}.evil.test`;
-      const one = asked(
-        [get(path, `X-Forwarded-Host: ${evil}`), get(path)],
-        [sized(evil, 'Cache-Control: max-age=60'), sized('clean')],
-      );
-      return [{ ...one, expect: [...one.expect, answerBody('clean', 1)] }];
-    },
-  },
-  {
-    row: 151,
-    id: 'range-cache',
-    source: '9111 3.3',
-    note: nothingStored,
-    cases: (draw) => {
-      const path = draw.path();
-      const part = message(
-        'HTTP/1.1 206 Partial Content',
-        ['Content-Range: bytes 0-1/8', 'Content-Length: 2', 'Cache-Control: max-age=60'],
-        'ab',
-      );
-      const one = asked([get(path, 'Range: bytes=0-1'), get(path)], [part, sized('abcdefgh')]);
-      return [{ ...one, expect: [all(...one.expect, answered(206, 200), answerBody('abcdefgh', 1))] }];
-    },
-  },
-  {
-    row: 152,
-    id: 'head-updates',
-    source: '9111 4.3.5',
-    note: nothingStored,
-    cases: (draw) => {
-      const path = draw.path();
-      const old = sized('old', 'ETag: "1"', 'Cache-Control: max-age=60');
-      const head = ok(['Content-Length: 3', 'ETag: "2"', 'Cache-Control: max-age=60']);
-      const one = asked(
-        [get(path), message(`HEAD ${path} HTTP/1.1`, ['Host: a.test']), get(path)],
-        [old, head, sized('new', 'ETag: "2"')],
-        [1],
-      );
-      return [{ ...one, expect: [...one.expect, answerBody('new', 2), answerField('etag', ['"2"'], 2)] }];
     },
   },
 ];

@@ -1,6 +1,7 @@
 // All rows of the checklist. A number that is missing or there twice fails the run.
 
 import type { LaterRow, Row } from '../row.ts';
+import { caching } from './caching.ts';
 import { chunked } from './chunked.ts';
 import { drain } from './drain.ts';
 import { forwarding } from './forwarding.ts';
@@ -9,7 +10,6 @@ import { hostAndTarget } from './host-and-target.ts';
 import { http2Origin } from './http2-origin.ts';
 import { http2 } from './http2.ts';
 import { interim } from './interim.ts';
-import { later } from './later.ts';
 import { limits } from './limits.ts';
 import { methods } from './methods.ts';
 import { proxyProtocol } from './proxy-protocol.ts';
@@ -29,6 +29,7 @@ export const rows: readonly Row[] = [
   ...tunnels,
   ...limits,
   ...forwarding,
+  ...caching,
   ...proxyProtocol,
   ...http2,
   ...http2Origin,
@@ -36,4 +37,4 @@ export const rows: readonly Row[] = [
   ...tls,
 ];
 
-export const laterRows: readonly LaterRow[] = later;
+export const laterRows: readonly LaterRow[] = [];
