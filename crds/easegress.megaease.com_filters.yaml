@@ -969,6 +969,10 @@ spec:
                             type: string
                             maxLength: 64
                             description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
+                          errorExpiration:
+                            type: string
+                            maxLength: 64
+                            description: A shorter `expiration` for status codes from 400.
                           staleWhileRevalidate:
                             type: string
                             maxLength: 64
@@ -1011,6 +1015,9 @@ spec:
                           ignoreClientCacheControl:
                             type: boolean
                             description: Ignores `Cache-Control` and `Pragma` of requests.
+                          ignoreServerCacheControl:
+                            type: boolean
+                            description: Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.
                           shareAuthenticated:
                             type: boolean
                             description: Shares responses among the users that a filter has authenticated, even without `public`.
@@ -1674,6 +1681,10 @@ spec:
                           type: string
                           maxLength: 64
                           description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
+                        errorExpiration:
+                          type: string
+                          maxLength: 64
+                          description: A shorter `expiration` for status codes from 400.
                         staleWhileRevalidate:
                           type: string
                           maxLength: 64
@@ -1716,6 +1727,9 @@ spec:
                         ignoreClientCacheControl:
                           type: boolean
                           description: Ignores `Cache-Control` and `Pragma` of requests.
+                        ignoreServerCacheControl:
+                          type: boolean
+                          description: Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.
                         shareAuthenticated:
                           type: boolean
                           description: Shares responses among the users that a filter has authenticated, even without `public`.

@@ -1079,6 +1079,10 @@ spec:
                                       type: string
                                       maxLength: 64
                                       description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
+                                    errorExpiration:
+                                      type: string
+                                      maxLength: 64
+                                      description: A shorter `expiration` for status codes from 400.
                                     staleWhileRevalidate:
                                       type: string
                                       maxLength: 64
@@ -1124,6 +1128,9 @@ spec:
                                     ignoreClientCacheControl:
                                       type: boolean
                                       description: Ignores `Cache-Control` and `Pragma` of requests.
+                                    ignoreServerCacheControl:
+                                      type: boolean
+                                      description: Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.
                                     shareAuthenticated:
                                       type: boolean
                                       description: Shares responses among the users that a filter has authenticated, even without `public`.

@@ -9,6 +9,7 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
 import { balancingOf, type Warn } from './balancing.ts';
+import { checkCache } from './cache-findings.ts';
 import { emit, type Source } from './emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from './graph.ts';
@@ -168,6 +169,7 @@ function upstreamOf(
   const warn: Warn = (path, message) => {
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, message));
   };
+  checkCache(pool, warn);
   const content: UpstreamContent = {
     title: `${filter.name}#${use.role}`,
     servers,

@@ -4,7 +4,7 @@
 import { isEventStream } from '#proxy/exchange/event-stream.ts';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { type Directives, directivesOf, etagOf, membersOf, millisecondsOf, nameOf } from './fields.ts';
+import { type Directives, directivesOf, etagOf, membersOf, millisecondsOf, nameOf, noDirectives } from './fields.ts';
 import { cacheableByDefault, freshnessOf, type Timing } from './freshness.ts';
 import type { CachePolicy } from './policy.ts';
 import type { StoredResponse } from './records.ts';
@@ -59,7 +59,7 @@ const fixedFields: ReadonlySet<string> = new Set([
 export function admit(head: ResponseHead, length: number, circumstances: Circumstances): Admitted | Refusal {
   const { personal, policy, timing } = circumstances;
   const { status, reason, headers } = head;
-  const directives = directivesOf(headers);
+  const directives = policy.ignoreServerCacheControl ? noDirectives : directivesOf(headers);
   const refusal = refusalOf(head, directives, policy);
   if (refusal !== null) return refusal;
   const isPublic = directives.has('public') || (millisecondsOf(directives.get('s-maxage')) ?? 0) > 0;

@@ -63,7 +63,7 @@ export class Fetch extends Forward {
   start(): void {
     const { cache, request } = this.lookup;
     if (this.occasion.inBackground) this.continueUnattended();
-    else if (this.hasLease) this.timers?.push(cache.scope.timer(cache.policy.maxWait, () => this.releaseLease()));
+    else if (this.hasLease) this.timers?.push(cache.scope.timer(cache.policy.maxWait, () => this.expireLease()));
     this.call = cache.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this);
   }
 
@@ -105,6 +105,8 @@ export class Fetch extends Forward {
   private headersToSend(): HeaderList {
     const { stale, hasLease, inBackground } = this.occasion;
     const headers = this.headers.clone();
+    // The conditions may be part of a signature, as with S3.
+    if (!inBackground && this.lookup.facts.isConditional && headers.has('authorization')) return headers;
     if (inBackground) for (const name of ['range', 'if-range']) headers.delete(name);
     if (hasLease || stale !== null) for (const name of ['if-none-match', 'if-modified-since']) headers.delete(name);
     if (stale === null) return headers;
@@ -221,6 +223,12 @@ export class Fetch extends Forward {
   private finish(): void {
     for (const cancel of this.timers ?? []) cancel();
     this.timers = null;
+    this.releaseLease();
+  }
+
+  private expireLease(): void {
+    // It may be an endless stream, for which later requests should not wait.
+    if (this.recording?.length === -1) this.lookup.cache.store.flights.setUncacheable(this.occasion.flight, true);
     this.releaseLease();
   }
 

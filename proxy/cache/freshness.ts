@@ -25,13 +25,14 @@ export function freshnessOf(
 ): Freshness | null {
   const { sentAt, receivedAt, wallClock } = timing;
   const date = timeOf(headers.get('date')) ?? wallClock;
-  const stated = statedLifetime(headers, directives, date);
-  if (stated === null && (policy.expiration <= 0 || !(policy.codes ?? cacheableByDefault).has(status))) return null;
+  const stated = policy.ignoreServerCacheControl ? null : statedLifetime(headers, directives, date);
+  const expiration = status < 400 ? policy.expiration : policy.errorExpiration;
+  if (stated === null && (expiration <= 0 || !(policy.codes ?? cacheableByDefault).has(status))) return null;
   // Without Age the response is first-hand: the time that the server took to render it is not part of its age.
   const statedAge = millisecondsOf(headers.get('age'));
   // Date is rounded down to seconds, which would otherwise take up to a second from `max-age=1`.
   const age = Math.max(wallClock - date - 999, statedAge === null ? 0 : statedAge + receivedAt - sentAt);
-  const left = Math.min(stated === null ? policy.expiration : stated - age, policy.maxExpiration);
+  const left = Math.min(stated === null ? expiration : stated - age, policy.maxExpiration);
   const isStrict =
     directives.has('must-revalidate') || directives.has('proxy-revalidate') || directives.has('no-cache');
   const mustRevalidate = isStrict || directives.has('s-maxage');

@@ -9,6 +9,7 @@ export interface CachePolicy {
   readonly maxEntryBytes: number;
   /** 0: responses without a lifetime are not stored. */
   readonly expiration: number;
+  readonly errorExpiration: number;
   readonly maxExpiration: number;
   readonly staleWhileRevalidate: number;
   readonly staleIfError: number;
@@ -17,6 +18,7 @@ export interface CachePolicy {
   readonly ignoresParameter: ((name: string) => boolean) | null;
   readonly ignoresCookie: (name: string) => boolean;
   readonly ignoreClientCacheControl: boolean;
+  readonly ignoreServerCacheControl: boolean;
   readonly shareAuthenticated: boolean;
 }
 
@@ -31,6 +33,7 @@ export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number): CachePo
     codes: spec.codes === undefined ? null : new Set(spec.codes),
     maxEntryBytes: Math.min(spec.maxEntryBytes ?? defaultEntryBytes, maxRecordBytes),
     expiration,
+    errorExpiration: spec.errorExpiration === undefined ? expiration : durationMs(spec.errorExpiration),
     maxExpiration:
       spec.maxExpiration === undefined ? expiration || Number.POSITIVE_INFINITY : durationMs(spec.maxExpiration),
     staleWhileRevalidate: durationMs(spec.staleWhileRevalidate ?? '0s'),
@@ -40,6 +43,7 @@ export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number): CachePo
     ignoresParameter: spec.ignoreQuery === undefined ? null : matcherOf(spec.ignoreQuery),
     ignoresCookie: matcherOf([stickyCookie, ...(spec.ignoreCookies ?? [])]),
     ignoreClientCacheControl: spec.ignoreClientCacheControl ?? false,
+    ignoreServerCacheControl: spec.ignoreServerCacheControl ?? false,
     shareAuthenticated: spec.shareAuthenticated ?? false,
   };
 }

@@ -5,7 +5,7 @@ export const poolDiagnostics = {
     severity: 'warning',
     title: 'Setting of a pool has no effect',
     cause:
-      'A setting for load balancing, sticky sessions or health checks is incomplete, or does not fit the rest of the pool. The pool serves requests without it.',
+      'A setting for load balancing, sticky sessions, health checks or caching is incomplete, or does not fit the rest of the pool. The pool serves requests without it.',
     remedy: 'Correct the field that the message names.',
   },
 } as const;

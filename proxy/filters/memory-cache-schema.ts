@@ -26,6 +26,7 @@ export const memoryCacheSchema = z
     codes: list(statusCode('A status code.'), 500, 'Status codes to cache. Default: all that HTTP allows.').optional(),
     methods: methodList('Request methods to cache. Only `GET` and `HEAD` can be cached. Default: both.').optional(),
     maxExpiration: durationField('Upper limit for lifetimes that the server states. Default: `expiration`.').optional(),
+    errorExpiration: durationField('A shorter `expiration` for status codes from 400.').optional(),
     staleWhileRevalidate: durationField(
       'How long an expired response is served while it is refreshed, unless the server states it.',
     ).optional(),
@@ -43,6 +44,9 @@ export const memoryCacheSchema = z
     ignoreQuery: list(namePattern, 256, 'Query parameters that do not affect the response.').optional(),
     ignoreCookies: list(namePattern, 256, 'Cookies that do not affect the response.').optional(),
     ignoreClientCacheControl: flag('Ignores `Cache-Control` and `Pragma` of requests.').optional(),
+    ignoreServerCacheControl: flag(
+      'Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.',
+    ).optional(),
     shareAuthenticated: flag(
       'Shares responses among the users that a filter has authenticated, even without `public`.',
     ).optional(),

@@ -33,6 +33,8 @@ beforeAll(async () => {
     hasty: { memoryCache: { maxWait: '10ms' } },
     rewritten: { before: [{ name: 'adapt', kind: 'RequestAdaptor', host: 'inner.test', path: { addPrefix: '/v2' } }] },
     counted: {},
+    bucket: { memoryCache: { expiration: '1000s', errorExpiration: '100s', ignoreServerCacheControl: true } },
+    useless: { memoryCache: { methods: ['POST'], codes: [], ignoreServerCacheControl: true } },
   });
 });
 
@@ -139,6 +141,32 @@ describe('the four fields of Easegress', () => {
     expect(await bodies(page, '', '')).toHaveLength(1_000_001);
     expect(page.requests).toHaveLength(2);
   });
+});
+
+describe('in front of an object store', () => {
+  it.each([
+    [200, /hit; ttl=9\d\d$/],
+    [404, /hit; ttl=\d\d$/],
+  ])('the lifetime of a %i can be overridden, except for personal requests', async (status, expected) => {
+    const page = site.page(counting({ 'Cache-Control': 'private, max-age=0', Expires: '0' }, status), 'bucket');
+    expect(await bodies(page, 'Cookie: id=1', '', 'Cookie: id=1')).toBe('1 2 3');
+    expect(cacheStatus(await page.get())).toMatch(expected);
+  });
+
+  it('signed requests keep their conditions', async () => {
+    const page = site.page(counting());
+    await page.get('Authorization: AWS4-HMAC-SHA256 SignedHeaders=if-none-match', 'If-None-Match: "a"');
+    expect(page.requests[0]?.headers['if-none-match']).toBe('"a"');
+  });
+});
+
+it('warns about settings without effect', () => {
+  const found = [...site.world.control.statuses.all.values()].flatMap(({ diagnostics }) => diagnostics);
+  expect(found.map(({ code, path }) => `${code} ${path}`).toSorted()).toEqual(
+    ['codes', 'ignoreServerCacheControl', 'methods'].map(
+      (field) => `PoolSettingIgnored spec.filters[0].pools[0].memoryCache.${field}`,
+    ),
+  );
 });
 
 describe('a stale response', () => {
