@@ -73,11 +73,20 @@ export function admit(head: ResponseHead, length: number, circumstances: Circums
   const usableUntil = freshness.expiresAt + Math.max(freshness.staleIfError, freshness.staleWhileRevalidate);
   if (usableUntil <= timing.receivedAt && etagOf(headers) === null && !headers.has('last-modified')) return 'expired';
   const kept = filtered(headers, (name) => !droppedFields.has(name));
-  if (!kept.has('date')) kept.append('Date', new Date(timing.wallClock).toUTCString());
+  if (!kept.has('date')) kept.appendValid('Date', new Date(timing.wallClock).toUTCString());
   const tags = ['cache-tag', 'cache-tags', 'surrogate-key', 'xkey'].flatMap((name) => membersOf(headers, name));
   return {
     vary: [...vary, ...policy.keyHeaders],
-    response: { ...freshness, tags, isPublic, status, reason, names: kept.names, values: kept.values },
+    response: {
+      ...freshness,
+      tags,
+      isPublic,
+      status,
+      reason,
+      names: kept.names,
+      values: kept.values,
+      checked: kept.checked,
+    },
   };
 }
 
@@ -109,8 +118,12 @@ export function completed(head: ResponseHead, length: number): ResponseHead {
   return { status: 200, reason: '', headers: filtered(head.headers, (name) => name !== 'content-range') };
 }
 
-function filtered({ names, values }: HeaderList, keeps: (lowerName: string) => boolean): HeaderList {
+function filtered({ names, values, checked }: HeaderList, keeps: (lowerName: string) => boolean): HeaderList {
   const kept = new HeaderList();
-  for (const [i, name] of names.entries()) if (keeps(name.toLowerCase())) kept.append(name, values[i] as string);
+  for (const [i, name] of names.entries()) {
+    if (!keeps(name.toLowerCase())) continue;
+    if (i < checked) kept.appendValid(name, values[i] as string);
+    else kept.append(name, values[i] as string);
+  }
   return kept;
 }

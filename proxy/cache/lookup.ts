@@ -77,7 +77,8 @@ export class Lookup implements UpstreamCall {
   /** Responds with a stored response. */
   serve({ record, body }: Entry, parameters: string, now: number): void {
     const headers = new HeaderList(record.names.slice(), record.values.slice());
-    headers.append('Age', String(Math.max(0, Math.floor((now - record.generatedAt) / 1000))));
+    headers.checked = record.checked;
+    headers.appendValid('Age', String(Math.max(0, Math.floor((now - record.generatedAt) / 1000))));
     const reply = replyTo(this.request, this.facts, { status: record.status, reason: record.reason, headers }, body);
     const left = record.expiresAt - now;
     this.report(left > 0 ? 'cache_hit' : 'cache_stale', reply.headers, `${parameters}; ttl=${Math.floor(left / 1000)}`);
@@ -88,7 +89,7 @@ export class Lookup implements UpstreamCall {
   report(event: CacheEvent, headers: HeaderList | null, parameters: string): void {
     this.cache.scope.count(event);
     this.ctx.addTag(event);
-    headers?.append('Cache-Status', `easegress; ${parameters}`);
+    headers?.appendValid('Cache-Status', `easegress; ${parameters}`);
   }
 
   private look(): void {

@@ -35,6 +35,8 @@ export interface StoredResponse extends Freshness {
   readonly reason: string;
   readonly names: string[];
   readonly values: string[];
+  /** As in HeaderList. */
+  readonly checked: number;
 }
 
 /** A thread's own copy of a record. */

@@ -39,6 +39,9 @@ const roles = new Map(
   Object.entries(headersByRole).flatMap(([role, names]) => names.map((name) => [name, role as Role] as const)),
 );
 
+/** Most names can be ruled out without converting them to lower case. */
+const outlines = new Set([...roles.keys()].map(outlineOf));
+
 export class CacheRequest {
   /** Host and target as the client knows them. */
   readonly url: string;
@@ -92,15 +95,16 @@ export class CacheRequest {
     const { headers, isIdentified } = this.arrival;
     this.hasCredentials ||= isIdentified;
     for (let i = 0; i < headers.length; i++) {
-      const name = (headers.names[i] as string).toLowerCase();
-      if (identifies(name)) this.read(name, headers.values[i] as string);
+      const name = headers.names[i] as string;
+      if (outlines.has(outlineOf(name)) && identifies(name.toLowerCase())) this.read(name, headers.values[i] as string);
     }
   }
 
   private read(name: string, value: string): void {
+    if (!outlines.has(outlineOf(name))) return;
     const lower = name.toLowerCase();
     const role = roles.get(lower);
-    if (role === undefined || (identifies(lower) && this.policy.keyHeaders.includes(lower))) return;
+    if (role === undefined || (this.policy.keyHeaders.includes(lower) && identifies(lower))) return;
     if (role === 'key') this.variant += `\n${lower}=${value}`;
     else if (role === 'credentials') this.hasCredentials = true;
     else if (role === 'cookie') this.hasCookies ||= this.cookiesIn(value).length > 0;
@@ -138,6 +142,11 @@ export function keyedTarget(target: string, { ignoresParameter }: CachePolicy): 
 function hostOf(authority: string, scheme: string): string {
   const defaultPort = scheme === 'https' ? ':443' : ':80';
   return (authority.endsWith(defaultPort) ? authority.slice(0, -defaultPort.length) : authority).toLowerCase();
+}
+
+/** The length and the outer letters of a header name, in any case. */
+function outlineOf(name: string): number {
+  return (name.length << 10) | ((name.charCodeAt(0) & 0x1f) << 5) | (name.charCodeAt(name.length - 1) & 0x1f);
 }
 
 function identifies(name: string): boolean {
