@@ -5,11 +5,17 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+const mostAttempts = 20;
+let collect: unknown;
+
 /** Stops everything for as long as it takes: some 20 ms, and half a second for a heap of 150 MB. */
 export function trimHeap(): void {
-  setFlagsFromString('--expose-gc');
-  const collect: unknown = runInNewContext('gc');
-  setFlagsFromString('--no-expose-gc');
+  // The flag belongs to the process, so another thread may clear it between these steps.
+  for (let attempt = 0; collect === undefined && attempt < mostAttempts; attempt++) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('globalThis.gc');
+    setFlagsFromString('--no-expose-gc');
+  }
   if (typeof collect === 'function') collect({ type: 'major', flavor: 'last-resort' });
 }
 
