@@ -41,6 +41,8 @@ const neverStored: ReadonlySet<number> = new Set([101, 206, 304, 401, 407, 412, 
 const droppedFields: ReadonlySet<string> = new Set([
   'age',
   'set-cookie',
+  'ratelimit',
+  'ratelimit-policy',
   'authentication-info',
   'proxy-authenticate',
   'proxy-authentication-info',
