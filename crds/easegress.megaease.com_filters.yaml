@@ -435,6 +435,10 @@ spec:
                                 type: integer
                                 description: Consecutive successes after which it is healthy again.
                                 format: int32
+                              pass:
+                                type: integer
+                                description: Replaces `passes`; Easegress's manual uses this name.
+                                format: int32
                               path:
                                 type: string
                                 maxLength: 2048
@@ -1530,6 +1534,10 @@ spec:
                             passes:
                               type: integer
                               description: Consecutive successes after which it is healthy again.
+                              format: int32
+                            pass:
+                              type: integer
+                              description: Replaces `passes`; Easegress's manual uses this name.
                               format: int32
                             path:
                               type: string

@@ -39,7 +39,7 @@ export function healthOf(pool: Pool, warn: Warn): { readonly health?: HealthCont
       interval: Math.max(interval, shortestCheckIntervalMs),
       timeout: durationMs(check.timeout) || 3000,
       fails: check.fails,
-      passes: pool.healthCheck?.pass ?? check.passes,
+      passes: check.pass ?? check.passes,
       probes: [...probes.values()],
     },
   };

@@ -60,7 +60,7 @@ export const loadBalanceSchema = z
     slowStart: durationField('Time in which a new or recovered server grows from 10% to its full share.').optional(),
     stickySession: stickySessionSchema.meta({ description: 'Keeps each client on the same server.' }).optional(),
     healthCheck: healthCheckSchema
-      .pick({ interval: true, timeout: true, fails: true, passes: true, path: true })
+      .pick({ interval: true, timeout: true, fails: true, passes: true, pass: true, path: true })
       .meta({ description: 'Older place of the `healthCheck` of the pool, which takes precedence.' })
       .optional(),
   })

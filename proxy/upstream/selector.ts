@@ -11,11 +11,16 @@ import type { AwaitedCalls } from './awaited.ts';
 import { type Balancer, type Choice, createBalancer } from './balancer.ts';
 import { createClientAffinity } from './client-affinity.ts';
 import { createConsistentHash, createModuloHash } from './hashing.ts';
-import type { UpstreamKit } from './kit.ts';
 import { Outliers } from './outliers.ts';
 import { StickySessions } from './sticky.ts';
 import type { Target } from './target.ts';
 import type { UpstreamRequest } from './upstream.ts';
+
+interface SelectorKit {
+  now(): number;
+  random(): number;
+  readonly onEjected?: (upstream: string, ejection: Ejection) => void;
+}
 
 interface Members {
   readonly content: UpstreamContent;
@@ -50,7 +55,7 @@ export class Selector implements Balancer<Target> {
   /** Targets that may get requests, with only those addresses that may. */
   usable: readonly Target[] = [];
   private readonly name: string;
-  private readonly kit: UpstreamKit;
+  private readonly kit: SelectorKit;
   private readonly outliers = new Outliers();
   private members: Members;
   private unhealthy: ReadonlySet<string> = new Set();
@@ -63,7 +68,7 @@ export class Selector implements Balancer<Target> {
   /** Targets that are there before the first request need no slow start. */
   private used = false;
 
-  constructor(name: string, content: UpstreamContent, kit: UpstreamKit) {
+  constructor(name: string, content: UpstreamContent, kit: SelectorKit) {
     this.name = name;
     this.kit = kit;
     this.members = { content, targets: [], byClient: false, awaited: null };

@@ -12,6 +12,7 @@ import { buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { pipelineText, scriptedFilter, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
 import { measurePolicies } from './policies.ts';
+import { measureSelection } from './selection.ts';
 
 export interface FilterFigures {
   readonly what: string;
@@ -79,6 +80,7 @@ export async function measureFilters(): Promise<FilterFigures[]> {
       micros: await measure([{ kind: rendering.schema.kind }], (i) => ['X-User', `user${i}`]),
     },
     { what: 'retry, circuit breaker and time limit that do not trigger', bar: 1, micros: measurePolicies(answering) },
+    { what: 'least requests, outlier detection and concurrency limit', bar: 1, micros: measureSelection() },
     { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
     { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
   ];

@@ -897,6 +897,12 @@ spec:
                                           format: int32
                                           minimum: 1
                                           maximum: 1000
+                                        pass:
+                                          type: integer
+                                          description: Replaces `passes`; Easegress's manual uses this name.
+                                          format: int32
+                                          minimum: 1
+                                          maximum: 1000
                                         path:
                                           type: string
                                           maxLength: 2048
