@@ -1,7 +1,7 @@
 // The reference page for annotations of ingress-nginx, from the catalogue that also gives their verdicts.
 
 import { catalogue, features, nginxPrefix } from '#operator/nginx/catalogue.ts';
-import type { Support } from '#operator/nginx/feature.ts';
+import type { Support } from '#operator/nginx/keys.ts';
 import { table } from './markdown.ts';
 
 const words: Readonly<Record<Support, string>> = {

@@ -1,22 +1,7 @@
 // A feature is a group of annotations that belong together, with the code that translates them.
 
-import type { Keys } from './keys.ts';
+import type { KeyFacts, Keys } from './keys.ts';
 import type { Route } from './route.ts';
-
-export type Support = 'works' | 'differs' | 'meaningless' | 'unsupported';
-
-export interface KeyFacts {
-  /** The verdict, unless `read` gives another one for the value. */
-  readonly support: Support;
-  /** For the reference page, and for the finding unless the key works. Without a capital or a full stop. */
-  readonly note: string;
-  /** If the key or its value is not understood, the paths answer 503. */
-  readonly protects?: true;
-  /** An option of the same name in the controller's ConfigMap is its default. */
-  readonly global?: true;
-  /** The value is `name` or `namespace/name` of such an object, which the operator has to fetch. */
-  readonly names?: 'Secret' | 'ConfigMap';
-}
 
 export interface Feature {
   /** Heading on the reference page. */

@@ -3,11 +3,25 @@
 
 import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/primitives/redact.ts';
-import type { KeyFacts, Support } from './feature.ts';
 import type { NginxOptions } from './options.ts';
 import { isNetwork, parseCount, parseFlag, parseList, parseSize, parseTime, quoted } from './values.ts';
 
 export type Annotations = Readonly<Record<string, string>>;
+
+export type Support = 'works' | 'differs' | 'meaningless' | 'unsupported';
+
+export interface KeyFacts {
+  /** The verdict, unless `read` gives another one for the value. */
+  readonly support: Support;
+  /** For the reference page, and for the finding unless the key works. Without a capital or a full stop. */
+  readonly note: string;
+  /** If the key or its value is not understood, the paths answer 503. */
+  readonly protects?: true;
+  /** An option of the same name in the controller's ConfigMap is its default. */
+  readonly global?: true;
+  /** The value is `name` or `namespace/name` of such an object, which the operator has to fetch. */
+  readonly names?: 'Secret' | 'ConfigMap';
+}
 
 export interface Verdict {
   readonly key: string;
