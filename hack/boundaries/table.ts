@@ -76,7 +76,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Of a filter: its own folder, the shared matcher, and contract types.
   'proxy/filters': {
     rooms: [
-      'proxy/cache/pool-cache.ts',
+      'proxy/cache',
       'proxy/compression',
       'proxy/exchange',
       'proxy/jwt',

@@ -12,9 +12,8 @@ import { admit, type Admitted, completed, type Refusal, updated } from './admiss
 import { checkCoding } from './coding.ts';
 import { etagOf } from './fields.ts';
 import type { Flight } from './flights.ts';
-import { Forward } from './forward.ts';
+import { Forward, type Requester } from './forward.ts';
 import { coversError } from './freshness.ts';
-import type { Lookup } from './lookup.ts';
 import { RecordedBody } from './recorded-body.ts';
 import type { Entry } from './records.ts';
 import { isNotModified, notModified, replyTo } from './reply.ts';
@@ -49,7 +48,7 @@ export class Fetch extends Forward {
   private timers: (() => void)[] | null = [];
   private isUnattended = false;
 
-  constructor(lookup: Lookup, occasion: Occasion) {
+  constructor(lookup: Requester, occasion: Occasion) {
     super(lookup);
     const { cache, request } = lookup;
     this.occasion = occasion;

@@ -10,16 +10,37 @@ import type {
   RelayedClient,
   UpstreamCall,
   UpstreamCallbacks,
+  UpstreamRequest,
 } from '#proxy/upstream/upstream.ts';
-import type { CacheClient, Lookup } from './lookup.ts';
+import type { CacheEvent, PoolCache } from './pool-cache.ts';
+import type { Entry } from './records.ts';
+import type { CacheRequest } from './request.ts';
+
+export interface CacheClient extends UpstreamCallbacks {
+  /** Instead of head(), for a response that does not count as a call of the upstream. */
+  respond(head: ResponseHead, body: Body | null): void;
+}
+
+/** The look-up that has led to the request. */
+export interface Requester {
+  readonly cache: PoolCache;
+  readonly request: UpstreamRequest;
+  readonly facts: CacheRequest;
+  readonly client: CacheClient;
+  readonly directoryKey: string;
+  /** Responds with a stored response. */
+  serve(entry: Entry, parameters: string, now: number): void;
+  /** Records the outcome in metrics, the access log and Cache-Status (RFC 9211). */
+  report(event: CacheEvent, headers: HeaderList | null, parameters: string): void;
+}
 
 export abstract class Forward implements Required<UpstreamCallbacks>, UpstreamCall {
-  protected readonly lookup: Lookup;
+  protected readonly lookup: Requester;
   /** Null when the client has left or has been answered. */
   protected receiver: CacheClient | null;
   protected call: UpstreamCall | null = null;
 
-  constructor(lookup: Lookup) {
+  constructor(lookup: Requester) {
     this.lookup = lookup;
     this.receiver = lookup.client;
   }
@@ -63,7 +84,7 @@ const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRA
 export class Bypass extends Forward {
   private readonly reason: string;
 
-  constructor(lookup: Lookup, reason: string) {
+  constructor(lookup: Requester, reason: string) {
     super(lookup);
     this.reason = reason;
   }

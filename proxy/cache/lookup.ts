@@ -6,24 +6,20 @@
 //    └────┴─ wait for the lease's holder    if that brings nothing: fetch without the lease
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
-import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { logsIn } from '#proxy/upstream/logins.ts';
+import type { ClientLink, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { Fetch } from './fetch.ts';
 import { type Flight, flightOf } from './flights.ts';
-import { Bypass, type Forward } from './forward.ts';
+import { Bypass, type CacheClient, type Forward, type Requester } from './forward.ts';
 import { coversError, usability } from './freshness.ts';
 import type { CacheEvent, PoolCache } from './pool-cache.ts';
 import type { Directory, Entry } from './records.ts';
 import { replyTo } from './reply.ts';
-import type { CacheRequest } from './request.ts';
+import { CacheRequest } from './request.ts';
 import { canSend } from './stored-body.ts';
-
-export interface CacheClient extends UpstreamCallbacks {
-  /** Instead of head(), for a response that does not count as a call of the upstream. */
-  respond(head: ResponseHead, body: Body | null): void;
-}
 
 interface Subject {
   readonly ctx: RequestContext;
@@ -34,7 +30,29 @@ interface Subject {
 /** A request waits a second time if the first response was another variant. */
 const mostWaits = 2;
 
-export class Lookup implements UpstreamCall {
+/** After NTLM or Negotiate, the requests of a connection are personal although they have no credentials. */
+const loggedIn = new WeakSet<ClientLink>();
+
+/** As Upstream.send(), through the cache. */
+export function sendCached(
+  cache: PoolCache,
+  { ctx, request }: Omit<Subject, 'facts'>,
+  client: CacheClient,
+): UpstreamCall {
+  const { arrival } = ctx;
+  // Without it, nothing is known about credentials that filters have removed.
+  if (arrival === null) return cache.upstream.send(request, client);
+  const known = ctx.namespace === defaultNamespace ? arrival : request;
+  const facts = new CacheRequest(request, known, arrival, cache.policy);
+  const { link = null } = client;
+  if (link !== null && logsIn(request.headers)) loggedIn.add(link);
+  if (link !== null && loggedIn.has(link)) facts.personal = 'credentials';
+  const lookup = new Lookup(cache, { ctx, request, facts }, client);
+  lookup.start();
+  return lookup;
+}
+
+class Lookup implements Requester, UpstreamCall {
   readonly cache: PoolCache;
   readonly request: UpstreamRequest;
   readonly facts: CacheRequest;
@@ -74,7 +92,6 @@ export class Lookup implements UpstreamCall {
     this.forward?.cancel(cause);
   }
 
-  /** Responds with a stored response. */
   serve({ record, body }: Entry, parameters: string, now: number): void {
     const headers = new HeaderList(record.names.slice(), record.values.slice());
     headers.checked = record.checked;
@@ -85,7 +102,6 @@ export class Lookup implements UpstreamCall {
     this.client.respond(reply, reply.body);
   }
 
-  /** Records the outcome in metrics, the access log and Cache-Status (RFC 9211). */
   report(event: CacheEvent, headers: HeaderList | null, parameters: string): void {
     this.cache.scope.count(event);
     this.ctx.addTag(event);

@@ -4,23 +4,17 @@
 import { randomUUID } from 'node:crypto';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { cacheEvents, MemoryCacheSpec } from '#proxy/filters/memory-cache-schema.ts';
-import { defaultNamespace } from '#proxy/pipeline/context.ts';
-import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
-import { logsIn } from '#proxy/upstream/logins.ts';
-import type { ClientLink, Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import { type CacheClient, Lookup } from './lookup.ts';
+import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { type CachePolicy, policyOf } from './policy.ts';
 import type { Directory } from './records.ts';
-import { CacheRequest, keyedTarget } from './request.ts';
+import { keyedTarget } from './request.ts';
 import type { CacheStore } from './store.ts';
 
 export type CacheEvent = (typeof cacheEvents)[number];
 
 /** How long a directory keeps a header that responses no longer name in Vary. */
 const varyRetentionMs = 600_000;
-
-/** After NTLM or Negotiate, the requests of a connection are personal although they have no credentials. */
-const loggedIn = new WeakSet<ClientLink>();
 
 export class PoolCache {
   readonly store: CacheStore;
@@ -36,25 +30,6 @@ export class PoolCache {
     this.upstream = upstream;
     this.scope = scope;
     this.unit = scope.id.slice(0, -scope.name.length - 1);
-  }
-
-  /** As Upstream.send(). */
-  send(ctx: RequestContext, request: UpstreamRequest, client: CacheClient): UpstreamCall {
-    const { arrival } = ctx;
-    // Without it, nothing is known about credentials that filters have removed.
-    if (arrival === null) return this.upstream.send(request, client);
-    const facts = new CacheRequest(
-      request,
-      ctx.namespace === defaultNamespace ? arrival : request,
-      arrival,
-      this.policy,
-    );
-    const { link = null } = client;
-    if (link !== null && logsIn(request.headers)) loggedIn.add(link);
-    if (link !== null && loggedIn.has(link)) facts.personal = 'credentials';
-    const lookup = new Lookup(this, { ctx, request, facts }, client);
-    lookup.start();
-    return lookup;
   }
 
   /** The name of the upstream contains namespace, pipeline, filter and pool. */

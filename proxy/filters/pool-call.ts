@@ -6,6 +6,7 @@
 //                                 ├─▶ error ─▶ answer with its status, result by who is to blame
 //                                 └── client gone ─▶ cancel, clientError (noted as given up; no fault of the upstream)
 
+import { sendCached } from '#proxy/cache/lookup.ts';
 import type { PoolCache } from '#proxy/cache/pool-cache.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
@@ -94,8 +95,10 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
   begin(request: PipelineRequest): HandleResult {
     // A later node, or another attempt, may send it again.
     this.ctx.keepBody(request);
+    const { cache, upstream } = this.pool;
     // The outcome, and with it the end of this node, may come before send() returns.
-    this.call = this.pool.cache?.send(this.ctx, request, this) ?? this.pool.upstream.send(request, this);
+    this.call =
+      cache === undefined ? upstream.send(request, this) : sendCached(cache, { ctx: this.ctx, request }, this);
     return this.turn;
   }
 

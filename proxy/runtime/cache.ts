@@ -1,7 +1,6 @@
 // Connects the cache to the main thread: its size, memory pressure, purges, live states and metrics.
 
 import { freemem } from 'node:os';
-import { z } from 'zod';
 import type { CacheManager, Usage } from '#proxy/cache/manager.ts';
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import { type PurgeAnswer, purgeRequest } from '#proxy/contract/purge.ts';
@@ -34,7 +33,7 @@ export function manageCache(
   const applied = new RecentTexts<PurgeAnswer>(appliedPurgeCharacters);
   runtime.fleet.answersTo('purge', async (input): Promise<PurgeAnswer> => {
     const { data: request, error } = purgeRequest.safeParse(input);
-    if (request === undefined) throw new Error(z.prettifyError(error));
+    if (request === undefined) throw new Error(error.issues.map(({ message }) => message).join('; '));
     const key = JSON.stringify(request);
     const earlier = applied.get(key);
     if (earlier !== undefined) return earlier;
