@@ -18,24 +18,29 @@ let site: CachedSite;
 const patient = { timeout: 20_000 };
 
 beforeAll(async () => {
-  site = await startCachedSite({
-    plain: {},
-    simple: { memoryCache: { expiration: '100s', maxEntryBytes: 4096, codes: [200, 201], methods: ['GET', 'HEAD'] } },
-    tuned: {
-      memoryCache: {
-        ignoreQuery: ['utm_*'],
-        ignoreCookies: ['_ga*'],
-        keyHeaders: ['X-Shop'],
-        ignoreClientCacheControl: true,
-        staleIfError: '1h',
+  site = await startCachedSite(
+    {
+      plain: {},
+      simple: { memoryCache: { expiration: '100s', maxEntryBytes: 4096, codes: [200, 201], methods: ['GET', 'HEAD'] } },
+      tuned: {
+        memoryCache: {
+          ignoreQuery: ['utm_*'],
+          ignoreCookies: ['_ga*'],
+          keyHeaders: ['X-Shop'],
+          ignoreClientCacheControl: true,
+          staleIfError: '1h',
+        },
       },
+      hasty: { memoryCache: { maxWait: '10ms' } },
+      rewritten: {
+        before: [{ name: 'adapt', kind: 'RequestAdaptor', host: 'inner.test', path: { addPrefix: '/v2' } }],
+      },
+      counted: {},
+      bucket: { memoryCache: { expiration: '1000s', errorExpiration: '100s', ignoreServerCacheControl: true } },
+      useless: { memoryCache: { methods: ['POST'], codes: [], ignoreServerCacheControl: true } },
     },
-    hasty: { memoryCache: { maxWait: '10ms' } },
-    rewritten: { before: [{ name: 'adapt', kind: 'RequestAdaptor', host: 'inner.test', path: { addPrefix: '/v2' } }] },
-    counted: {},
-    bucket: { memoryCache: { expiration: '1000s', errorExpiration: '100s', ignoreServerCacheControl: true } },
-    useless: { memoryCache: { methods: ['POST'], codes: [], ignoreServerCacheControl: true } },
-  });
+    { flags: { 'trusted-peers': '127.0.0.1' } },
+  );
 });
 
 afterAll(() => site[Symbol.asyncDispose]());
@@ -105,12 +110,15 @@ describe('a fresh response', () => {
     expect(await bodies(page, 'X-A: 1', 'X-A: 2')).toBe('6 7');
   });
 
-  it.each(['Origin: http://b.test', 'X-Original-URL: /b', 'X-HTTP-Method-Override: PUT'])(
-    'to a request with %s is not served to others',
-    async (field) => {
-      expect(await bodies(site.page(counting()), field, '', field)).toBe('1 2 1');
-    },
-  );
+  it.each([
+    'Origin: http://b.test',
+    'X-Forwarded-Host: b.test',
+    'X-Forwarded-Proto: https',
+    'X-Original-URL: /b',
+    'X-HTTP-Method-Override: PUT',
+  ])('to a request with %s is not served to others', async (field) => {
+    expect(await bodies(site.page(counting()), field, '', field)).toBe('1 2 1');
+  });
 
   it('is replaced if the client demands it, unless the pool ignores clients', async () => {
     const fields = ['', 'Cache-Control: no-cache', 'Pragma: no-cache', 'Cache-Control: no-store', ''];

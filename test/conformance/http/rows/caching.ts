@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { answerBody, answered, answerField, originGot, all } from '../expectations.ts';
+import { valuesOf } from '../messages.ts';
 import type { Case, Expectation, Row } from '../row.ts';
 import { get, message, ok } from './requests.ts';
 
@@ -72,13 +73,16 @@ export const caching: readonly Row[] = [
     id: 'cache-key',
     source: '9111 4',
     cases: (draw) => {
-      const path = `/cached${draw.path()}`;
-      const evil = `${draw.word()}.evil.test`;
-      const one = asked(
-        [get(path, `X-Forwarded-Host: ${evil}`), get(path)],
-        [sized(evil, 'Cache-Control: max-age=60'), sized('clean')],
-      );
-      return [{ ...one, expect: [...one.expect, answerBody('clean', 1)] }];
+      return ['x-forwarded-host', 'x-host'].map((name): Case => {
+        const path = `/cached${draw.path()}`;
+        return {
+          ...asked([get(path, `${name}: ${draw.word()}.evil.test`), get(path)], []),
+          name,
+          origin: (side, request) =>
+            void side.send(sized(valuesOf(request, name)[0] ?? 'a.test', 'Cache-Control: max-age=60')),
+          expect: [answerBody('a.test', 1)],
+        };
+      });
     },
   },
   {

@@ -228,8 +228,7 @@ export const limits: readonly Row[] = [
     row: 158,
     id: 'timeouts-map',
     source: '9110 15.6',
-    decision:
-      'No connection is 503, as in Easegress, whose users see it, where 9110 15.6.3 has 502. Breaker and health checks come with resilience.',
+    decision: 'No connection is 503, as in Easegress, whose users see it, where 9110 15.6.3 has 502.',
     cases: (draw) => [
       { name: 'connection refused', client: get(`/nowhere/${draw.word()}`), whole: true, expect: [answered(502)] },
       {
