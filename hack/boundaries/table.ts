@@ -177,7 +177,10 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/settings.ts': { rooms: ['proxy/primitives', 'proxy/process'], packages: ['zod'] },
 
   // Translates annotations of ingress-nginx into fields of our own pipelines.
-  'operator/nginx': { rooms: ['proxy/variables/text.ts', ...filterSchemas, ...contract], pure: true },
+  'operator/nginx': {
+    rooms: ['proxy/variables/text.ts', 'proxy/passwords/password-hash.ts', ...filterSchemas, ...contract],
+    pure: true,
+  },
   'operator/resources': {
     rooms: ['operator/nginx', 'proxy/primitives', 'proxy/contract', ...filterSchemas],
     packages: ['zod'],

@@ -113,7 +113,7 @@ function restOf(spec: PooledFilter['spec'], uses: readonly PoolUse[]): Readonly<
   const known = rests.get(spec);
   if (known !== undefined) return known;
   const rest = structuredClone(without(spec, takenFromFilter));
-  for (const use of uses) replaceAt(rest, use.path, (pool) => without(pool, takenFromPool));
+  for (const use of uses) if (use.fromUrl !== true) replaceAt(rest, use.path, (pool) => without(pool, takenFromPool));
   rests.set(spec, rest);
   return rest;
 }
@@ -134,7 +134,8 @@ function upstreamOf(
   const from = filter.sources.at(-1)?.origin ?? place.object;
   const servers = pool.servers.flatMap((server, index): Server[] => {
     const address = addressOf(server.url);
-    const reach = reachOf(read, address.host, from, { ...place, path: `${place.path}.servers[${index}].url` });
+    const path = use.fromUrl === true ? place.path : `${place.path}.servers[${index}].url`;
+    const reach = reachOf(read, address.host, from, { ...place, path });
     if ('refused' in reach) {
       found.push(reach.refused);
       return [];

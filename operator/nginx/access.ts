@@ -1,28 +1,113 @@
 // The access phase of a route: address rules and authentication. By default a request must pass all of them; with
 // `satisfy: any` one is enough.
 
-import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
-import { type Flow, resultsOf } from './flow.ts';
-import type { Route } from './route.ts';
+import { type Action, type Condition, splitAuthUrl, type Step } from '#proxy/filters/schemas.ts';
+import { asksOwnHost, withServer } from './auth-server.ts';
+import type { Flow } from './flow.ts';
+import { type FilterFields, requestHeader, type Route } from './route.ts';
 
 export const allAddresses = ['0.0.0.0/0', '::/0'];
 
 const refuse: Action = { respond: { status: 403, reason: 'the client address is not allowed' } };
 
-/** Admitted requests go on with the steps called `next`, which the caller adds. */
-export function addAccess(flow: Flow, route: Readonly<Route>, next: string): void {
+/** Snippets cannot set a variable with a hyphen. */
+const admitted = 'access-granted';
+
+/** What authentication needs to know about a path. What it does not need is absent, so that paths share pipelines. */
+export interface AccessPlace {
+  /** `no-auth-locations` lists the path. */
+  readonly isPublic?: true;
+  /** The host of the rule, if it is the authentication server. */
+  readonly host?: string;
+  /** Gives the path its own pipeline, because cached verdicts must not apply to other paths. */
+  readonly path?: string;
+}
+
+export function accessPlace(route: Readonly<Route>, host: string, path: string): AccessPlace | undefined {
+  if (route.publicPaths.some((prefix) => path.startsWith(prefix))) return { isPublic: true };
+  const external = route.authentication.find(isExternal);
+  if (external === undefined) return undefined;
+  return { ...(asksOwnHost(String(external['url'])) ? { host } : {}), ...('cache' in external ? { path } : {}) };
+}
+
+interface Where {
+  readonly access?: AccessPlace | undefined;
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/** Admitted requests go on with the steps called `next`. The caller adds them, starting with the returned actions. */
+export function addAccess(flow: Flow, route: Readonly<Route>, place: Where, next: string): Action[] {
   const { addressRules, authentication, satisfyAny } = route;
-  if (!satisfyAny || authentication.length === 0) {
+  const stated = authentication.find(isExternal);
+  const copied = Array.isArray(stated?.['copyHeaders']) ? stated['copyHeaders'].map(String) : [];
+  if (authentication.length === 0 || place.access?.isPublic === true) {
     flow.steps('addresses', addressSteps(addressRules, false, refuse));
-    for (const filter of authentication) flow.filter(filter);
-    return;
+    // Credentials are for the backend to check here, but it may trust the other headers.
+    const identity = copied.filter((name) => !/^(authorization|cookie)$/i.test(name));
+    return identity.flatMap((name) => [requestHeader(name, ''), requestHeader(name.replaceAll('-', '_'), '')]);
   }
-  flow.steps('addresses', addressSteps(addressRules, true, { result: 'result0' }), { result0: next });
-  for (const [index, filter] of authentication.entries()) {
-    const other = authentication[index + 1]?.name;
-    const refused = other === undefined ? [] : resultsOf(filter).map((result) => [result, other] as const);
-    flow.filter(filter, { '': next, ...Object.fromEntries(refused) });
+  const basic = authentication.find((filter) => !isExternal(filter));
+  const external = stated === undefined ? undefined : placed(stated, route, place);
+  const needsUser = basic !== undefined && /\$\{?remote_user/i.test(JSON.stringify(route));
+  if (satisfyAny) addAlternatives(flow, addressRules, { basic, external, needsUser }, next);
+  else {
+    flow.steps('addresses', addressSteps(addressRules, false, refuse));
+    // The name outlives the header that it comes from.
+    if (needsUser) flow.steps('user', [{ do: [assign('remote_user', '$remote_user')] }]);
+    for (const filter of [basic, external]) if (filter !== undefined) flow.filter(filter);
   }
+  const isReplaced = copied.some((name) => name.toLowerCase() === 'authorization');
+  return basic === undefined || isReplaced ? [] : [requestHeader('Authorization', '')];
+}
+
+interface Alternatives {
+  readonly basic: FilterFields | undefined;
+  readonly external: FilterFields | undefined;
+  /** Something reads `$remote_user`. */
+  readonly needsUser: boolean;
+}
+
+/** Every request goes through the external filter, which removes forged identity headers even if it asks nobody. */
+function addAlternatives(flow: Flow, rules: Route['addressRules'], alternatives: Alternatives, next: string): void {
+  const { basic, external, needsUser } = alternatives;
+  const admit = assign(admitted, '1');
+  flow.steps('addresses', addressSteps(rules, true, admit));
+  if (basic !== undefined) {
+    // The user has no name until the password has been checked.
+    const hide = needsUser ? [assign('claimed-user', '$remote_user'), assign('remote_user', '')] : [];
+    const reveal = needsUser ? [assign('remote_user', '${claimed-user}')] : [];
+    const skip: Step = { when: [{ value: `\${${admitted}}` }], do: [{ result: 'result0' }] };
+    flow.steps('user', [{ do: [...hide, requestHeader('X-Auth-User', '')] }, skip], {
+      result0: external?.name ?? next,
+    });
+    flow.filter(basic, external === undefined ? {} : { invalid: external.name });
+    flow.steps('verified', [{ do: external === undefined ? reveal : [...reveal, admit] }]);
+  }
+  if (external === undefined) return;
+  const { skipIf } = external;
+  flow.filter({ ...external, skipIf: `${typeof skipIf === 'string' ? skipIf : ''}\${${admitted}}` });
+}
+
+/** The external filter with its server, and with the headers that describe the client's certificate. */
+function placed(filter: FilterFields, route: Readonly<Route>, { access, variables }: Where): FilterFields {
+  const url = withServer(String(filter['url']), { ...variables, host: access?.host });
+  const certificate = route.requestHeaders.flatMap(({ requestHeader: header }) =>
+    header !== undefined && /^ssl-client-[\w-]+$/i.test(header.name) ? [[header.name, header.value] as const] : [],
+  );
+  // ingress-nginx sends the host without its port.
+  const host = URL.parse(splitAuthUrl(url)?.origin ?? '')?.hostname ?? '';
+  const stated = Object.entries(filter['headers'] ?? {});
+  // Units do not keep the order of a map, so only the last spelling of a name may remain.
+  const last = new Map([['Host', host] as const, ...certificate, ...stated].map((one) => [one[0].toLowerCase(), one]));
+  return { ...filter, url, headers: Object.fromEntries(last.values()) };
+}
+
+function isExternal(filter: FilterFields): boolean {
+  return 'url' in filter;
+}
+
+function assign(name: string, value: string): Action {
+  return { set: { name, value } };
 }
 
 /** Steps that take `action` for the addresses which the rules allow, or which they deny. */

@@ -62,6 +62,6 @@ export class Flow {
 }
 
 /** The results with which a filter has answered or refused a request. */
-export function resultsOf(filter: FilterFields | undefined): string[] {
+function resultsOf(filter: FilterFields | undefined): string[] {
   return (filterSchemas.get(filter?.kind ?? '')?.results ?? []).filter((result) => !/^result\d$/.test(result));
 }

@@ -161,7 +161,9 @@ export class Keys {
   /** Replaces the verdict of the catalogue. A key can have several. `protects` defaults to what the catalogue says. */
   judge(key: string, verdict: Verdict['verdict'], message: string, protects?: boolean): void {
     const failed = verdict === 'invalid' || verdict === 'unsupported';
-    const closes = failed && (protects ?? this.catalogue.keys.get(key)?.protects ?? false);
+    // An option such as `global-auth-url` protects if its annotation does.
+    const facts = this.catalogue.keys.get(key) ?? this.catalogue.keys.get(key.replace(/^global-/, ''));
+    const closes = failed && (protects ?? facts?.protects ?? false);
     if (Object.hasOwn(this.stated, key)) this.verdicts.push({ key, verdict, message, closes });
     else if (failed)
       this.verdicts.push({ key, verdict, message: `the default in \`nginxClass.config\` ${message}`, closes });

@@ -5,7 +5,7 @@
 
 import type { Action, Step } from '#proxy/filters/schemas.ts';
 import { literal, variablesIn } from '#proxy/variables/text.ts';
-import { addAccess } from './access.ts';
+import { type AccessPlace, addAccess } from './access.ts';
 import { affinityFields } from './features/balancing.ts';
 import { canaryChoice, canaryPool } from './features/canaries.ts';
 import { errorChoice, errorRequest } from './features/error-pages.ts';
@@ -25,6 +25,7 @@ export interface Place {
   /** Name of the Ingress, if it has limits and several paths. */
   readonly ingress?: string | undefined;
   readonly www?: { readonly from: string; readonly to: string } | undefined;
+  readonly access?: AccessPlace | undefined;
   readonly variables: Readonly<Partial<Record<PlaceVariable, string>>>;
   /** False for requests to the host that no path matches. */
   readonly matched: boolean;
@@ -47,8 +48,8 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   }
   flow.steps('rules', pathSteps(route, place));
   for (const filter of route.limits) flow.filter(sharedBy(place.ingress, filter));
-  addAccess(flow, route, 'headers');
-  flow.steps('headers', [{ do: route.requestHeaders }]);
+  const removals = addAccess(flow, route, place, 'headers');
+  flow.steps('headers', [{ do: [...removals, ...route.requestHeaders] }]);
   for (const filter of route.beforeProxy) flow.filter(filter);
   addBackends(flow, route, place);
   return { ...flow.fields(), resilience: route.resilience };

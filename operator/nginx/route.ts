@@ -40,6 +40,8 @@ export interface Route {
   /** The first rule with the client's address decides. */
   addressRules: { readonly allow: boolean; readonly networks: string[] }[];
   authentication: FilterFields[];
+  /** Paths of the Ingress that start with one of these need no authentication. */
+  publicPaths: string[];
   /** One of the address rules and the filters of `authentication` is enough. */
   satisfyAny: boolean;
   requestHeaders: Action[];
@@ -78,6 +80,7 @@ export function emptyRoute(): Route {
     limits: [],
     addressRules: [],
     authentication: [],
+    publicPaths: [],
     satisfyAny: false,
     requestHeaders: [],
     beforeProxy: [],

@@ -22,11 +22,16 @@ export function unknownVariable(text: string, own: ReadonlySet<string> = new Set
   );
 }
 
-/** A value with variables, on one line. Snippets may define further variables. */
+/** The same, where the snippets of the Ingress may define further variables. */
+export function unknownVariableIn(keys: Keys, text: string): string | undefined {
+  const snippets = `${keys.text('configuration-snippet') ?? ''} ${keys.text('server-snippet') ?? ''}`;
+  return unknownVariable(text, new Set(variablesIn(snippets)));
+}
+
+/** A value with variables, on one line. */
 export function textWithVariables(keys: Keys, key: string): string | undefined {
   const text = keys.matching(key, /^.{1,4096}$/, 'one line of at most 4,096 characters');
-  const snippets = `${keys.text('configuration-snippet') ?? ''} ${keys.text('server-snippet') ?? ''}`;
-  const unknown = unknownVariable(text ?? '', new Set(variablesIn(snippets)));
+  const unknown = unknownVariableIn(keys, text ?? '');
   if (unknown === undefined) return text;
   keys.judge(
     key,

@@ -12,6 +12,8 @@ export interface PoolUse {
   readonly pool: Readonly<Record<string, unknown>>;
   /** Verifies certificates without `mtls` also in Easegress's own form, because Easegress does so here. */
   readonly verifies?: true;
+  /** The field at `path` is a URL, from which the pool was made. It stays in the spec. */
+  readonly fromUrl?: true;
   /** Maximum number of redirects that the pool follows. */
   readonly redirects?: number;
   /** Fields that name a policy and were removed from `pool`, because a pool of this role has none. */

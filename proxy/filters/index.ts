@@ -8,6 +8,7 @@ import { custom } from './custom/filter.ts';
 import { dataBuilder } from './data-builder/filter.ts';
 import { fallback } from './fallback/filter.ts';
 import { fileServer } from './file-server/filter.ts';
+import { forwardAuth } from './forward-auth/filter.ts';
 import { grpcProxy } from './grpc-proxy/filter.ts';
 import { headerLookup } from './header-lookup/filter.ts';
 import { headerToJson } from './header-to-json/filter.ts';
@@ -38,6 +39,7 @@ const definitions: readonly FilterDefinition[] = [
   dataBuilder,
   fallback,
   fileServer,
+  forwardAuth,
   grpcProxy,
   headerLookup,
   headerToJson,

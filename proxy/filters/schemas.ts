@@ -10,6 +10,7 @@ import { customSchema } from './custom/schema.ts';
 import { dataBuilderSchema } from './data-builder/schema.ts';
 import { fallbackSchema } from './fallback/schema.ts';
 import { fileServerSchema } from './file-server/schema.ts';
+import { forwardAuthSchema } from './forward-auth/schema.ts';
 import { grpcProxySchema } from './grpc-proxy/schema.ts';
 import { headerLookupSchema } from './header-lookup/schema.ts';
 import { headerToJsonSchema } from './header-to-json/schema.ts';
@@ -41,6 +42,7 @@ import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 
 export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
 export { balancingPolicies } from './load-balance-schema.ts';
+export { splitAuthUrl } from './forward-auth/schema.ts';
 export type { Action, Condition, Step } from './rewriter/schema.ts';
 export { checkPool } from './pool-rules.ts';
 
@@ -55,6 +57,7 @@ const list = [
   dataBuilderSchema,
   fallbackSchema,
   fileServerSchema,
+  forwardAuthSchema,
   grpcProxySchema,
   headerLookupSchema,
   headerToJsonSchema,

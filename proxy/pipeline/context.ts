@@ -164,7 +164,7 @@ export class Context implements RequestContext {
     if (this.upstreamNotes.length < maxTags) this.upstreamNotes.push(note);
   }
 
-  fail(error: ProxyError): void {
+  fail(error: ProxyError | null): void {
     this.failure = error;
   }
 

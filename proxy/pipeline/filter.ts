@@ -102,8 +102,8 @@ export interface RequestContext {
   addTag(text: string): void;
   /** Tells of a call to an upstream that is over; not of one that the client's abort cut short. */
   noteUpstream(note: UpstreamNote): void;
-  /** Remembers why the answer is not the upstream's; the access log names its layer. */
-  fail(error: ProxyError): void;
+  /** Remembers why the answer is not the upstream's; the access log names its layer. Null withdraws it. */
+  fail(error: ProxyError | null): void;
   /** Runs once, in reverse order of registration, before the head goes to the client, also for the gateway's own answers. */
   onResponse(fn: (response: PipelineResponse) => void): void;
   /** Runs once when the response or tunnel has ended, or the client has left. `fn` must not throw. */

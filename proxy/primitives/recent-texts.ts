@@ -19,17 +19,14 @@ export class RecentTexts<V extends object> {
     return this.cache?.get(text);
   }
 
-  set(text: string, value: V): void {
-    this.cache ??= new LRUCache<string, V>({ maxSize: this.characters, sizeCalculation: sizeOf });
+  /** `valueSize`: characters in a value that may be large. */
+  set(text: string, value: V, valueSize = 0): void {
+    this.cache ??= new LRUCache<string, V>({ maxSize: this.characters });
     // Part of a longer text, such as the head of a request, would keep all of that alive.
-    this.cache.set(Buffer.from(text).toString(), value);
+    this.cache.set(Buffer.from(text).toString(), value, { size: text.length + valueSize + entrySize });
   }
 
   clear(): void {
     this.cache = null;
   }
-}
-
-function sizeOf(_: unknown, text: string): number {
-  return text.length + entrySize;
 }

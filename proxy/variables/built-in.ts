@@ -49,6 +49,7 @@ const families: readonly (readonly [prefix: string, getter: (rest: string) => Ge
   ['http_', (rest) => requestHeader(rest.replaceAll('_', '-'))],
   ['sent_http_', responseHeader],
   ['upstream_http_', responseHeader],
+  ['upstream_cookie_', responseCookie],
   ['arg_', (rest) => (variables) => pairValue(args(variables), '&', rest)],
   ['cookie_', (rest) => (variables) => pairValue(joined(variables.request.headers, 'cookie'), ';', rest)],
 ];
@@ -70,6 +71,13 @@ function responseHeader(name: string): Getter {
   return ({ response, ctx }) => {
     const headers = (response ?? ctx.response)?.headers;
     return headers === undefined ? '' : joined(headers, lower);
+  };
+}
+
+function responseCookie(lower: string): Getter {
+  return ({ response, ctx }) => {
+    const cookies = (response ?? ctx.response)?.headers.getAll('set-cookie') ?? [];
+    return pairValue(cookies.map((cookie) => cookie.split(';', 1)[0]).join(';'), ';', lower);
   };
 }
 

@@ -1,6 +1,7 @@
 // The pipelines of an Ingress with annotations of ingress-nginx. They are read and compiled like those that people write.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { accessPlace } from '#operator/nginx/access.ts';
 import { needsOf, pipelineOf, type Place } from '#operator/nginx/pipeline.ts';
 import type { Route } from '#operator/nginx/route.ts';
 import type { PlaceVariable } from '#operator/nginx/variables.ts';
@@ -28,6 +29,7 @@ export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www'> {
   readonly backend: IngressBackend | null;
   /** Where the backend is in the object. */
   readonly at: string;
+  readonly host: string;
   readonly path: string;
   readonly canary?: Canary | undefined;
 }
@@ -52,6 +54,12 @@ export class NginxPipelines {
   /** Null if the path answers 503. */
   nameOf(wanted: Wanted): string | null {
     const { route, backend, canary } = wanted;
+    const access = accessPlace(route, wanted.host, wanted.path);
+    if (access?.host?.includes('*') === true) {
+      const message = `on a rule without an exact host, \`$host\` would let clients choose the authentication server${closes.paths}; name the server, as in \`http://oauth2-proxy.auth.svc.cluster.local/oauth2/auth\``;
+      this.report([diagnostic('InvalidAnnotation', this.source.origin, formatPath(nginxPath('auth-url')), message)]);
+      return null;
+    }
     const targets = this.targetsOf(wanted);
     const needs = needsOf(route);
     const variables = needs.variables.map((name) => [name, this.variablesOf(wanted)[name]] as const);
@@ -59,6 +67,7 @@ export class NginxPipelines {
       pattern: needs.groups || route.rewriteTarget !== '' ? wanted.pattern : undefined,
       folder: wanted.folder,
       www: wanted.www,
+      access,
       cookiePath: route.affinity === null ? undefined : wanted.path,
       ingress: route.limits.length > 0 && hasSeveralPaths(this.spec) ? this.source.origin.name : undefined,
       variables: Object.fromEntries(variables),

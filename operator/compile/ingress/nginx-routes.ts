@@ -4,6 +4,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent } from '#proxy/contract/units.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import type { Verdict } from '#operator/nginx/keys.ts';
 import { translate, type Translation } from '#operator/nginx/translate.ts';
 import { closes, type Finding, toDiagnostics } from '#operator/resources/finding.ts';
 import { ignoredAnnotations } from '#operator/resources/ingress-annotations.ts';
@@ -54,9 +55,9 @@ export class NginxRoutes {
     const closed = spec.closed || translation.closed || unreached.some((one) => one.closes);
     const from = wwwCounterpart(route, host);
     const www = from !== null && share.aliases.includes(from) ? { from, to: host } : undefined;
-    const contentOf = (wanted: Omit<Wanted, 'route' | 'www'>): PathContent => ({
+    const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host'>): PathContent => ({
       ...openPath,
-      pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www }),
+      pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www, host }),
       clientMaxBodySize: route.maxBodySize,
     });
     const { rewriteTarget } = spec.settings;
@@ -96,7 +97,7 @@ export class NginxRoutes {
     this.translations.set(id, made);
     // Reading the Ingress has reported the verdicts that do not depend on other objects.
     const told = new Set(own?.verdicts.map(({ message }) => message));
-    const news = made.verdicts.filter((one) => !told.has(one.message) && (one.closes || one.verdict === 'invalid'));
+    const news = made.verdicts.filter((one) => !told.has(one.message) && (one.closes || isNotable(one)));
     this.report(news.map(findingOf));
     return made;
   }
@@ -116,6 +117,10 @@ export class NginxRoutes {
   private report(findings: readonly Finding[]): void {
     if (findings.length > 0) this.diagnostics.push(...toDiagnostics(this.ingress.source.origin, findings));
   }
+}
+
+function isNotable({ verdict }: Verdict): boolean {
+  return verdict === 'invalid' || verdict === 'differs';
 }
 
 function shareFindings(host: string, { overruled, unreached, lostAliases }: NginxShare): Finding[] {

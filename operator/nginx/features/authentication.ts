@@ -1,30 +1,49 @@
-// Authentication.
+// Basic authentication, and authentication by another server. access.ts combines them with the address rules.
 
-import { type Feature, unsupported } from '../feature.ts';
+import { differs, type Feature, meaningless, works } from '../feature.ts';
+import { parseList } from '../values.ts';
+import { readBasicAuth } from './basic-auth.ts';
+import { globalAuthKeys, readExternalAuth } from './external-auth.ts';
 
-const missing = unsupported('use an HTTPServer with a Pipeline', { protects: true });
+const protects = { protects: true } as const;
+const keptAlive = meaningless('connections to the authentication server are always kept alive');
 
 export const authentication: Feature = {
   title: 'Authentication',
   keys: {
-    'auth-type': missing,
-    'auth-secret': missing,
-    'auth-secret-type': missing,
-    'auth-realm': missing,
-    'auth-url': missing,
-    'auth-method': missing,
-    'auth-proxy-set-headers': missing,
-    'auth-signin': missing,
-    'auth-signin-redirect-param': missing,
-    'auth-response-headers': missing,
-    'auth-request-redirect': missing,
-    'auth-cache-key': missing,
-    'auth-cache-duration': missing,
-    'auth-always-set-cookie': missing,
-    'auth-keepalive': missing,
-    'auth-keepalive-share-vars': missing,
-    'auth-keepalive-requests': missing,
-    'auth-keepalive-timeout': missing,
-    'enable-global-auth': missing,
+    'auth-type': works('`basic` only; the backend gets the verified name in `X-Auth-User`', protects),
+    'auth-secret': works('users with DES or yescrypt hashes cannot log in', { ...protects, names: 'Secret' }),
+    'auth-secret-type': works('', protects),
+    'auth-realm': works(),
+    'auth-url': works('`$host` as the server means the host of the rule, which cannot be a wildcard', protects),
+    'auth-method': works('', protects),
+    'auth-proxy-set-headers': works('needs `references.configMaps: true` in the chart', {
+      ...protects,
+      names: 'ConfigMap',
+    }),
+    'auth-signin': works(),
+    'auth-signin-redirect-param': works(),
+    'auth-response-headers': works('', protects),
+    'auth-request-redirect': works(),
+    'auth-cache-key': differs(
+      'the host, `Authorization` and the URL that is asked are always part of the key, and nothing is cached while the key is empty',
+    ),
+    'auth-cache-duration': works('the server can shorten these times, but not extend them; failures are not cached'),
+    'auth-always-set-cookie': works(),
+    'auth-keepalive': keptAlive,
+    'auth-keepalive-share-vars': meaningless('the authentication request always has the variables of the request'),
+    'auth-keepalive-requests': keptAlive,
+    'auth-keepalive-timeout': keptAlive,
+    'enable-global-auth': works('`global-auth-url` in `nginxClass.config` applies to the class `nginx`'),
+  },
+  options: {
+    ...Object.fromEntries(globalAuthKeys.map((key) => [`global-${key}`, ''])),
+    'no-auth-locations': '/.well-known/acme-challenge',
+  },
+  read(keys, route) {
+    for (const filter of [readBasicAuth(keys), readExternalAuth(keys)]) {
+      if (filter !== null) route.authentication.push(filter);
+    }
+    if (route.authentication.length > 0) route.publicPaths = parseList(keys.text('no-auth-locations') ?? '');
   },
 };

@@ -2,7 +2,7 @@
 
 import type { Condition, Step } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
-import { requestHeader, type Route } from '../route.ts';
+import { requestHeader, responseHeader, type Route } from '../route.ts';
 import { parseList } from '../values.ts';
 
 export const errorPages: Feature = {
@@ -41,12 +41,21 @@ const errorHeaders = {
   Host: '$http_host',
 };
 
+/** Without it, browsers would not ask for a password. */
+const keepChallenge: Step['do'] = [
+  { set: { name: 'auth-challenge', value: '$sent_http_www_authenticate' } },
+  responseHeader('WWW-Authenticate', '${auth-challenge}'),
+];
+
 /** Gives `result0` for responses that are not replaced. Without a default backend, it replaces the others itself. */
 export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean): Step[] {
   if (hasBackend) return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }];
   return errorCodes.map((status) => ({
     when: [{ value: '$status', equals: String(status) }],
-    do: [{ respond: { status, body: `Error ${status}\n`, reason: '`custom-http-errors` replaces the response' } }],
+    do: [
+      ...(status === 401 ? keepChallenge : []),
+      { respond: { status, body: `Error ${status}\n`, reason: '`custom-http-errors` replaces the response' } },
+    ],
   }));
 }
 

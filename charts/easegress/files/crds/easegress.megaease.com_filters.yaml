@@ -252,7 +252,91 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                       description: Files that clients may cache without asking again. The first match applies.
                       x-kubernetes-list-type: atomic
-                  description: 'Files in memory, and in the caches of clients. Default: files of up to 64 KiB, 16 MiB in all.'
+                    key:
+                      type: string
+                      maxLength: 8192
+                      description: Text with variables that identifies a session, such as `$cookie_session`.
+                    durations:
+                      type: object
+                      description: How long to keep a verdict, by status code or `any`.
+                      maxProperties: 128
+                      additionalProperties:
+                        type: string
+                        maxLength: 64
+                        description: Maximum age.
+                  description: Depends on the filter kind.
+                  x-kubernetes-preserve-unknown-fields: true
+                url:
+                  type: string
+                  maxLength: 8192
+                  description: Depends on the filter kind.
+                method:
+                  type: string
+                  description: Depends on the filter kind.
+                  maxLength: 1024
+                headers:
+                  type: object
+                  description: Depends on the filter kind.
+                  maxProperties: 64
+                  additionalProperties:
+                    description: Depends on the filter kind.
+                    x-kubernetes-preserve-unknown-fields: true
+                copyHeaders:
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                    description: A header name.
+                  description: Headers of a 2xx response to set in the admitted request.
+                  x-kubernetes-list-type: atomic
+                variables:
+                  type: object
+                  description: Variables to set from the response, by name.
+                  maxProperties: 64
+                  additionalProperties:
+                    type: string
+                    maxLength: 1024
+                    description: Text with variables.
+                signIn:
+                  type: string
+                  maxLength: 8192
+                  description: URL, with variables, to which a 401 is redirected.
+                relayRefusals:
+                  type: boolean
+                  description: Sends 3xx and 4xx responses to the client. If false, only the statuses 401 and 403 are passed on, and others are failures.
+                setCookies:
+                  type: string
+                  description: Which responses get the server's cookies. `success` means a status below 400.
+                  maxLength: 1024
+                skipIf:
+                  type: string
+                  maxLength: 1024
+                  description: Text with variables. Unless it is empty or `0`, the request is admitted without asking.
+                failureStatus:
+                  type: integer
+                  description: Status for the client if the server fails.
+                  format: int32
+                mtls:
+                  type: object
+                  properties:
+                    certBase64:
+                      description: Client certificate as base64-encoded PEM.
+                      x-kubernetes-preserve-unknown-fields: true
+                    keyBase64:
+                      description: Private key of the client certificate as base64-encoded PEM.
+                      x-kubernetes-preserve-unknown-fields: true
+                    rootCertBase64:
+                      description: 'CAs for server certificates as base64-encoded PEM. Default: the system''s CAs.'
+                      x-kubernetes-preserve-unknown-fields: true
+                    serverName:
+                      type: string
+                      maxLength: 253
+                      description: 'Name to request (SNI) and to expect in server certificates. Default: the name or address of each server.'
+                    insecureSkipVerify:
+                      type: boolean
+                      description: Disables the verification of server certificates.
+                  description: Depends on the filter kind.
                   x-kubernetes-preserve-unknown-fields: true
                 pools:
                   maxItems: 64
@@ -1078,27 +1162,6 @@ spec:
                   type: integer
                   description: Depends on the filter kind.
                   format: int32
-                mtls:
-                  type: object
-                  properties:
-                    certBase64:
-                      description: Client certificate as base64-encoded PEM.
-                      x-kubernetes-preserve-unknown-fields: true
-                    keyBase64:
-                      description: Private key of the client certificate as base64-encoded PEM.
-                      x-kubernetes-preserve-unknown-fields: true
-                    rootCertBase64:
-                      description: 'CAs for server certificates as base64-encoded PEM. Default: the system''s CAs.'
-                      x-kubernetes-preserve-unknown-fields: true
-                    serverName:
-                      type: string
-                      maxLength: 253
-                      description: 'Name to request (SNI) and to expect in server certificates. Default: the name or address of each server.'
-                    insecureSkipVerify:
-                      type: boolean
-                      description: Disables the verification of server certificates.
-                  description: TLS to `https` servers. Their certificates are verified, unless `insecureSkipVerify` is set or a file in Easegress's own format omits `mtls`.
-                  x-kubernetes-preserve-unknown-fields: true
                 data:
                   description: Table of entries, as YAML.
                   x-kubernetes-preserve-unknown-fields: true
@@ -2180,17 +2243,9 @@ spec:
                   type: integer
                   description: 'New port. Default: the standard port of the scheme if `scheme` or `hostname` is set.'
                   format: int32
-                url:
-                  type: string
-                  maxLength: 2048
-                  description: URL that gets the request and the response, as JSON by POST.
                 insecureSkipVerify:
                   type: boolean
                   description: Disables the verification of the server certificate.
-                method:
-                  type: string
-                  description: New method.
-                  maxLength: 1024
                 host:
                   type: string
                   maxLength: 253
@@ -2567,27 +2622,6 @@ spec:
                   type: string
                   maxLength: 1024
                   description: Name of a `Retry` policy of the pipeline.
-                headers:
-                  type: object
-                  description: Required headers, by name.
-                  maxProperties: 64
-                  additionalProperties:
-                    type: object
-                    properties:
-                      values:
-                        maxItems: 128
-                        type: array
-                        items:
-                          type: string
-                          maxLength: 4096
-                          description: Value.
-                        description: Accepted values.
-                        x-kubernetes-list-type: atomic
-                      regexp:
-                        type: string
-                        maxLength: 4096
-                        description: Regular expression (RE2) to search for in a value; not anchored.
-                    x-kubernetes-preserve-unknown-fields: true
                 jwt:
                   type: object
                   properties:

@@ -1,0 +1,79 @@
+// Builds the request to the authentication server: the client's headers, a description of its request, and no body.
+
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { forHeader, forUrl } from '#proxy/variables/bytes.ts';
+import { compileText, compileUrl } from '#proxy/variables/text.ts';
+import type { Variables } from '#proxy/variables/variables.ts';
+import { type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
+
+/** Counts nested authentication requests. If `url` leads back to its own route, they would otherwise never end. */
+const depthHeader = 'easegress-auth-depth';
+
+/** Servers differ in which of these they read. All are set, so that a client cannot describe another request. */
+const description = {
+  'X-Forwarded-Method': '$request_method',
+  'X-Forwarded-Uri': '$request_uri',
+  'X-Forwarded-Host': '$http_host',
+  'X-Original-Method': '$request_method',
+  'X-Original-URI': '$request_uri',
+  'X-Original-URL': '$scheme://$http_host$request_uri',
+  'X-Real-IP': '$remote_addr',
+};
+
+export const framingHeaders = [
+  'connection',
+  'content-length',
+  'expect',
+  'host',
+  'keep-alive',
+  'te',
+  'transfer-encoding',
+  'upgrade',
+];
+
+/** They are about another resource, and would make the server respond with 304, 412 or 416. */
+const conditions = ['if-match', 'if-modified-since', 'if-none-match', 'if-range', 'if-unmodified-since', 'range'];
+
+export function compileAuthRequest(spec: ForwardAuthSpec): (variables: Variables) => UpstreamRequest {
+  const { origin = '', target: path = '' } = splitAuthUrl(spec.url) ?? {};
+  const stated = [...Object.entries(description), ...Object.entries(spec.headers)];
+  const byName = new Map(stated.map(([name, text]) => [name.toLowerCase(), { name, text }]));
+  const added = [...byName]
+    .filter(([lower, { text }]) => text !== '' && lower !== depthHeader && !framingHeaders.includes(lower))
+    .map(([, { name, text }]) => ({ name, value: compileText(text, forHeader) }));
+  const omitted = new Set([...byName.keys(), ...framingHeaders, ...conditions, depthHeader].map(normalName));
+  const ownHost = new URL(origin).host;
+  const host = compileText(byName.get('host')?.text ?? '');
+  const method = compileText(spec.method);
+  const targetOf = compileUrl(path);
+  const scheme = origin.startsWith('https:') ? 'https' : 'http';
+  return (variables) => {
+    const { names, values } = variables.request.headers;
+    const authority = forUrl(host(variables)) || ownHost;
+    const headers = new HeaderList(['Host'], [authority]);
+    for (let i = 0; i < names.length; i++) {
+      const name = names[i] ?? '';
+      if (!omitted.has(normalName(name))) headers.append(name, values[i] ?? '');
+    }
+    for (const { name, value } of added) {
+      const text = value(variables);
+      if (text !== '') headers.append(name, text);
+    }
+    headers.append(depthHeader, String(depthOf(variables.request.headers) + 1));
+    const rest = targetOf(variables);
+    const target = rest.startsWith('/') ? rest : `/${rest}`;
+    return { method: method(variables), target, authority, scheme, headers, body: null, tunnel: null };
+  };
+}
+
+export function depthOf(headers: HeaderList): number {
+  return Math.max(0, Number(headers.get(depthHeader)) || 0);
+}
+
+const separators = /[^a-z\d-]/g;
+
+/** Servers with CGI conventions read `X_User` and `X.User` as `X-User`. */
+export function normalName(name: string): string {
+  return name.toLowerCase().replaceAll(separators, '-');
+}

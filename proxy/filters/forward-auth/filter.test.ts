@@ -1,0 +1,126 @@
+import { describe, expect, it } from 'vitest';
+import { BufferBody } from '#proxy/exchange/body.ts';
+import { ProxyError } from '#proxy/exchange/error.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
+import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
+import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { nodesOf, pipelineText, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
+import { forwardAuth } from './filter.ts';
+
+type Texts = Record<string, string>;
+
+const listOf = (headers: Texts): HeaderList => HeaderList.of(...Object.entries(headers));
+
+/** The server responds with `status`; with 0 it never does. */
+function setUp(fields: object, status = 200, headers: Texts = {}) {
+  const kit = new TestKit(forwardAuth);
+  const asked: UpstreamRequest[] = [];
+  const cancelled: ProxyError[] = [];
+  kit.upstreams.set('server', {
+    name: 'server',
+    title: 'server',
+    send(request, callbacks) {
+      asked.push(request);
+      if (status !== 0)
+        callbacks.head({ status, reason: '', headers: listOf(headers) }, new BufferBody(Buffer.from('page')));
+      return { endpoint: '', cancel: (cause) => void cancelled.push(cause) };
+    },
+  });
+  const spec = forwardAuth.schema.spec.parse({ url: 'http://auth.test/verify', ...fields });
+  const filters = [{ name: 'it', kind: 'ForwardAuth', spec, upstreams: { url: 'server' } }];
+  const pipeline = buildPipeline(pipelineText({ filters }), kit);
+  const run = (ctx: Context): Context => {
+    pipeline.run(ctx, () => {});
+    return ctx;
+  };
+  const send = (sent: Texts = {}, target = '/'): Context =>
+    run(testContext(testRequest(target, { headers: listOf(sent) })));
+  return { kit, asked, cancelled, run, send };
+}
+
+describe('ForwardAuth', () => {
+  it.each([
+    [204, 'it()', undefined, undefined],
+    [302, 'it(denied)', 302, 4],
+    [429, 'it(denied)', 429, 4],
+    [500, 'it(failed)', 503, undefined],
+  ])('turns %i into %s', (status, node, answered, length) => {
+    const ctx = setUp({}, status).send();
+    expect([nodesOf(ctx), ctx.answer?.status, ctx.answer?.body?.length]).toEqual([[node], answered, length]);
+  });
+
+  it.each([
+    'http://$host/',
+    'http://a$http_x/',
+    'http://a:$arg_port/',
+    '$scheme://a/',
+    'http://a$uri_x',
+    'http://u:p@a/',
+  ])('refuses the URL %s', (url) => expect(forwardAuth.schema.spec.safeParse({ url }).success).toBe(false));
+
+  it('replaces forged descriptions, and omits conditions', () => {
+    const { send, asked } = setUp({});
+    send({ X_Forwarded_Uri: 'forged', 'X-Forwarded-Uri': 'forged', 'If-None-Match': 'forged' }, '/a');
+    expect(asked[0]?.headers.get('x-forwarded-uri')).toBe('/a');
+    expect(asked[0]?.headers.values).not.toContain('forged');
+  });
+
+  it('keeps a client within the path of the URL', () => {
+    const { send, asked } = setUp({ url: 'http://auth.test/verify$request_uri' });
+    expect(send({}, '/%2e%2e/health').answer?.status).toBe(400);
+    send({}, '/a?b=/../');
+    expect(asked.map(({ target }) => target)).toEqual(['/verify/a?b=/../']);
+  });
+
+  it('sets variables before it redirects', () => {
+    const variables = { to: '$upstream_http_location', state: '$upstream_cookie_state' };
+    const { send } = setUp({ variables, signIn: '$to?$state' }, 401, {
+      Location: '/in',
+      'Set-Cookie': 'state=1; Path=/',
+    });
+    expect(send().answer?.headers.get('location')).toBe('http://a.test/in?1');
+  });
+
+  it('discards the refusal of an alternative', () => {
+    const ctx = testContext();
+    reject(ctx, rejection({ name: 'basic' }, 401, 'no password'));
+    setUp({}).run(ctx);
+    expect([ctx.answer, ctx.failure]).toEqual([null, null]);
+  });
+
+  it('ends a loop', () => {
+    const { send, run, asked } = setUp({}, 0);
+    send({ 'Easegress-Auth-Depth': '-1000' });
+    const statuses = [0, 1, 2].map((round) => run(testContext(asked[round])).answer?.status);
+    expect(statuses).toEqual([undefined, undefined, 503]);
+  });
+
+  it('cancels its call when the client leaves', () => {
+    const { send, cancelled } = setUp({}, 0);
+    send().abort(new ProxyError('Internal', 'gone'));
+    expect(cancelled).toHaveLength(1);
+  });
+
+  it.each<[string, number, { status?: number; reply?: Texts; key?: string; second?: Texts; ms?: number }]>([
+    ['the same key', 1, { ms: 59_000 }],
+    ['a refusal', 1, { status: 401 }],
+    ['an expired verdict', 2, { ms: 60_000 }],
+    ['another key', 2, { second: { Key: 'b' } }],
+    ['an empty key', 2, { key: '' }],
+    ['other credentials', 2, { second: { Authorization: 'b' } }],
+    ['a failure', 2, { status: 500 }],
+    ['a cookie', 2, { reply: { 'Set-Cookie': 'a=1' } }],
+    ['no-store', 2, { reply: { 'Cache-Control': 'no-store' } }],
+    ['a short max-age', 2, { reply: { 'Cache-Control': 'max-age=1' }, ms: 1000 }],
+    ['another variant', 2, { reply: { Vary: 'Origin' }, second: { Origin: 'b' } }],
+  ])('with a cache and %s, two requests make %i calls', (_, calls, { status, reply, key = 'a', second, ms = 0 }) => {
+    const cache = { key: '$http_key', durations: { any: '1m' } };
+    const { send, asked, kit } = setUp({ cache, signIn: '/in' }, status, reply);
+    const first = send({ Key: key });
+    kit.clock.advance(ms);
+    expect(nodesOf(send({ Key: key, ...second }))).toEqual(nodesOf(first));
+    expect(asked).toHaveLength(calls);
+  });
+});

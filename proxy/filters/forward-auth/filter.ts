@@ -1,0 +1,118 @@
+// ForwardAuth: asks a server about each request. Only a 2xx response admits it. The request body is not read meanwhile.
+
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import {
+  defineFilter,
+  type FilterInstance,
+  type FilterScope,
+  type HandleResult,
+  type RequestContext,
+} from '#proxy/pipeline/filter.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
+import { discardAnswer } from '#proxy/upstream/discard.ts';
+import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { Getter } from '#proxy/variables/built-in.ts';
+import { unescapeBytes } from '#proxy/variables/bytes.ts';
+import { compileText } from '#proxy/variables/text.ts';
+import { type Variables, variablesOf } from '#proxy/variables/variables.ts';
+import { compileAuthRequest, depthOf } from './auth-request.ts';
+import { Outcomes } from './outcomes.ts';
+import { forwardAuthSchema, type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
+import { VerdictCache } from './verdict-cache.ts';
+
+const maxDepth = 3;
+const parentSegment = /[/\\]\.\.(?:[/\\;]|$)/;
+
+export const forwardAuth = defineFilter({
+  schema: forwardAuthSchema,
+  create: (spec, scope) => new ForwardAuth(spec, scope),
+});
+
+class ForwardAuth implements FilterInstance {
+  private readonly scope: FilterScope;
+  private readonly upstream: Upstream;
+  private readonly requestOf: (variables: Variables) => UpstreamRequest;
+  private readonly skipIf: Getter;
+  private readonly outcomes: Outcomes;
+  private readonly cache: VerdictCache | null;
+  private readonly failureStatus: number;
+  private readonly trouble: (error: unknown) => void;
+
+  constructor(spec: ForwardAuthSpec, scope: FilterScope) {
+    this.scope = scope;
+    this.upstream = scope.upstream('url');
+    this.requestOf = compileAuthRequest(spec);
+    this.skipIf = compileText(spec.skipIf ?? '');
+    this.outcomes = new Outcomes(spec, scope);
+    this.cache = spec.cache === undefined ? null : new VerdictCache(spec.cache, scope);
+    this.failureStatus = spec.failureStatus;
+    this.trouble = scope.trouble(splitAuthUrl(spec.url)?.origin ?? '');
+  }
+
+  handle(ctx: RequestContext): HandleResult {
+    if (ctx.request === null) return this.fail(ctx, 'there is no request to check in this namespace');
+    const variables = variablesOf(ctx, ctx.request);
+    const skip = this.skipIf(variables);
+    if (skip !== '' && skip !== '0') return this.outcomes.admit(variables, null);
+    if (depthOf(ctx.request.headers) >= maxDepth)
+      return this.fail(ctx, 'the authentication URL itself requires authentication; give it a route without');
+    const request = this.requestOf(variables);
+    // With variables in the path, a client could otherwise reach an endpoint that always responds with 200.
+    if (parentSegment.test(unescapeBytes(rawPathOf(request.target)))) {
+      reject(ctx, rejection(this.scope, 400, 'the path of the authentication URL would contain `..`'));
+      return 'denied';
+    }
+    const key = this.cache?.keyOf(variables, request) ?? null;
+    const known = key === null ? null : (this.cache?.get(key, request) ?? null);
+    if (known === null) return this.ask(variables, request, key);
+    this.scope.count('cached');
+    return this.outcomes.apply(variables, known, null);
+  }
+
+  private ask(variables: Variables, request: UpstreamRequest, key: string | null): HandleResult {
+    const { ctx } = variables;
+    const { outcomes } = this;
+    let call: UpstreamCall | null = null;
+    const cancel = (cause: ProxyError): void => call?.cancel(cause);
+    const turn = ctx.defer({
+      aborted(cause) {
+        cancel(cause);
+        return 'failed';
+      },
+    });
+    const resultOf = (head: ResponseHead, body: Body | null): string => {
+      if (outcomes.isRelayed(head.status)) return outcomes.apply(variables, head, body);
+      discardAnswer({ endpoint: '', cancel }, request, body);
+      if (!outcomes.isVerdict(head.status))
+        return this.fail(ctx, `the authentication server responds with ${head.status}`);
+      if (key !== null) this.cache?.set(key, request, head);
+      return outcomes.apply(variables, head, null);
+    };
+    call = this.upstream.send(request, {
+      account: ctx.peer.memory ?? null,
+      inform() {},
+      head(head, body) {
+        let result: string;
+        try {
+          result = resultOf(head, body);
+        } catch (error) {
+          body?.cancel(null);
+          return turn.fail(error);
+        }
+        turn.complete(result);
+      },
+      error: ({ message }) => turn.complete(this.fail(ctx, `cannot ask the authentication server: ${message}`)),
+    });
+    return turn;
+  }
+
+  private fail(ctx: RequestContext, reason: string): string {
+    const error = rejection(this.scope, this.failureStatus, reason);
+    this.scope.count('failed');
+    this.trouble(error);
+    reject(ctx, error);
+    return 'failed';
+  }
+}

@@ -1,0 +1,115 @@
+// Applies a verdict of the authentication server to the client's request and response.
+
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
+import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
+import type { Getter } from '#proxy/variables/built-in.ts';
+import { compileText, compileUrl } from '#proxy/variables/text.ts';
+import type { Variables } from '#proxy/variables/variables.ts';
+import { framingHeaders, normalName } from './auth-request.ts';
+import type { ForwardAuthSpec } from './schema.ts';
+
+export class Outcomes {
+  private readonly spec: ForwardAuthSpec;
+  private readonly scope: FilterScope;
+  /** Names as the spec has them, by their normal form. */
+  private readonly copied: ReadonlyMap<string, string>;
+  private readonly assignments: readonly (readonly [name: string, value: Getter])[];
+  private readonly signIn: Getter | null;
+  private readonly errors = new Map<number, ProxyError>();
+
+  constructor(spec: ForwardAuthSpec, scope: FilterScope) {
+    this.spec = spec;
+    this.scope = scope;
+    this.copied = new Map(
+      spec.copyHeaders
+        .map((name) => [normalName(name), name] as const)
+        .filter(([name]) => !framingHeaders.includes(name)),
+    );
+    this.assignments = Object.entries(spec.variables).map(([name, text]) => [name.toLowerCase(), compileText(text)]);
+    this.signIn = spec.signIn === undefined ? null : compileUrl(spec.signIn);
+  }
+
+  /** Any other status is a failure of the server. */
+  isVerdict(status: number): boolean {
+    return (status >= 200 && status < 300) || status === 401 || status === 403 || this.isRelayed(status);
+  }
+
+  /** The client gets such a response with its headers and body. */
+  isRelayed(status: number): boolean {
+    return this.spec.relayRefusals && status >= 300 && status < 500 && (status !== 401 || this.signIn === null);
+  }
+
+  /** Returns the result of the filter. `body` is only used if the response is relayed. */
+  apply(variables: Variables, head: ResponseHead, body: Body | null): string {
+    const { ctx } = variables;
+    const { status, reason, headers } = head;
+    variables.response = head;
+    for (const [name, value] of this.assignments) variables.set(name, value(variables));
+    variables.response = null;
+    if (headers.has('set-cookie')) this.passCookies(ctx, headers.getAll('set-cookie'));
+    if (status < 300) return this.admit(variables, headers);
+    if (this.isRelayed(status)) {
+      headers.delete('set-cookie');
+      ctx.response = { status, reason, headers, body };
+    } else this.refuse(variables, head);
+    const error =
+      this.errors.get(status) ?? rejection(this.scope, status, `the authentication server responds with ${status}`);
+    this.errors.set(status, error);
+    ctx.fail(error);
+    this.scope.count('denied');
+    return 'denied';
+  }
+
+  /** `identity` is null if the server was not asked. */
+  admit({ ctx, request: { headers } }: Variables, identity: HeaderList | null): string {
+    const { copied } = this;
+    if (copied.size > 0) {
+      for (const name of headers.names.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
+      identity?.names.forEach((name, index) => {
+        const value = identity.values[index] ?? '';
+        const stated = copied.get(normalName(name));
+        if (value !== '' && stated !== undefined) addValue(headers, stated, value);
+      });
+    }
+    // The flow has jumped here as an alternative to a filter that refused the request.
+    if ((ctx.response?.status ?? 0) >= 400) {
+      ctx.response = null;
+      ctx.fail(null);
+    }
+    return '';
+  }
+
+  private refuse(variables: Variables, head: ResponseHead): void {
+    const { ctx, request, authority } = variables;
+    // After a 401 of an alternative, the client can still try that one.
+    const challengers = [ctx.response, head].filter((response) => response?.status === 401);
+    if (challengers.length === 0) return answerWith(ctx, head.status);
+    if (this.signIn !== null) {
+      const url = this.signIn(variables);
+      const location = url.startsWith('/') ? `${request.scheme}://${authority}${url}` : url;
+      return answerWith(ctx, 302, '', HeaderList.of(['Location', location]));
+    }
+    const challenges = challengers.flatMap((response) => response?.headers.getAll('www-authenticate') ?? []);
+    answerWith(ctx, 401, '', HeaderList.of(...challenges.map((value) => ['WWW-Authenticate', value] as const)));
+  }
+
+  private passCookies(ctx: RequestContext, cookies: readonly string[]): void {
+    const { setCookies } = this.spec;
+    if (setCookies === 'never') return;
+    ctx.onResponse(({ status, headers }) => {
+      if (setCookies === 'success' && status >= 400) return;
+      for (const cookie of cookies) headers.append('Set-Cookie', cookie);
+    });
+  }
+}
+
+/** Many servers read only the first of several fields with one name. */
+function addValue(headers: HeaderList, name: string, value: string): void {
+  const lower = name.toLowerCase();
+  const earlier = headers.get(lower);
+  if (earlier === undefined) headers.append(name, value);
+  else headers.set(name, earlier + (lower === 'cookie' ? '; ' : ', ') + value);
+}

@@ -1,0 +1,76 @@
+// Fields of the ForwardAuth filter. The server in `url` becomes an upstream, with the connections and address checks of a pool.
+
+import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { durationField, durationMs } from '#proxy/primitives/duration.ts';
+import { flag, integer, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
+import { headerMap, headerName } from '../header-schema.ts';
+import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
+import { isServerUrl, poolSchema } from '../pool-schema.ts';
+
+const longestText = 8192;
+
+const cache = z
+  .strictObject({
+    key: requiredText('Text with variables that identifies a session, such as `$cookie_session`.', longestText),
+    durations: map(durationField('Maximum age.'), 128, 'How long to keep a verdict, by status code or `any`.').refine(
+      (durations) => Object.keys(durations).every((status) => /^([2-4]\d\d|any)$/.test(status)),
+      { error: 'a map whose keys are status codes from 200 to 499, or `any`' },
+    ),
+  })
+  .meta({ description: 'Reuses verdicts of the server.' });
+
+const spec = z.strictObject({
+  url: requiredText('URL to ask. Its path and query may have variables.', longestText).refine(
+    (url) => splitAuthUrl(url) !== null,
+    { error: 'a URL without variables in its host and port, such as `http://127.0.0.1:4180/oauth2/auth`' },
+  ),
+  method: requiredText('Method of that request, or `$request_method`.', 32)
+    .refine((method) => /^([A-Z]+|\$request_method)$/.test(method), { error: 'a method, such as `GET`' })
+    .default('GET'),
+  headers: headerMap('Headers to set in that request, with variables. An empty value removes one.').default({}),
+  copyHeaders: list(headerName('A header name.'), 64, 'Headers of a 2xx response to set in the admitted request.')
+    .meta({ protects: true })
+    .default([]),
+  variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.').default({}),
+  signIn: requiredText('URL, with variables, to which a 401 is redirected.', longestText).optional(),
+  relayRefusals: flag(
+    'Sends 3xx and 4xx responses to the client. If false, only the statuses 401 and 403 are passed on, and others are failures.',
+  ).default(true),
+  setCookies: z
+    .enum(['always', 'success', 'never'])
+    .meta({ description: "Which responses get the server's cookies. `success` means a status below 400." })
+    .default('always'),
+  skipIf: text('Text with variables. Unless it is empty or `0`, the request is admitted without asking.').optional(),
+  timeout: durationField('Timeout until the response starts. 0 means 10s.').default('10s'),
+  failureStatus: integer('Status for the client if the server fails.', 400, 599).default(503),
+  cache: cache.optional(),
+  mtls: mtlsSchema.meta({ description: 'TLS to an `https` server.', protects: true }).optional(),
+});
+
+export type ForwardAuthSpec = z.infer<typeof spec>;
+
+export const forwardAuthSchema = defineFilterSchema({
+  kind: 'ForwardAuth',
+  description: 'Asks an authentication server, such as oauth2-proxy, whether a request may pass.',
+  results: ['denied', 'failed'],
+  status: 'stable',
+  identifies: true,
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+  events: ['denied', 'failed', 'cached'],
+  spec,
+  pools({ url, timeout }) {
+    const servers = [{ url: splitAuthUrl(url)?.origin, keepHost: true }];
+    const pool = poolSchema.parse({ servers, timeout: durationMs(timeout) > 0 ? timeout : '10s' });
+    return [{ path: 'url', role: 'main', pool, verifies: true, fromUrl: true }];
+  },
+  check: ({ mtls }) => checkMtls(mtls),
+});
+
+/** Null unless the origin is valid and constant, because a client must not choose the server that judges it. */
+export function splitAuthUrl(url: string): { readonly origin: string; readonly target: string } | null {
+  const [, origin = '', target = ''] = /^(\w+:\/\/[^/?#$]+)((?:[/?]|\$\{?(?:request_)?uri\b)[^\s#]*)?$/.exec(url) ?? [];
+  return isServerUrl(origin) ? { origin, target } : null;
+}

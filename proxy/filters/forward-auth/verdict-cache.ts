@@ -1,0 +1,88 @@
+// Verdicts of one filter instance. Any change of its pipeline starts with an empty cache. All instances in a thread share one
+// memory limit, but never an entry.
+
+import { hash, randomUUID } from 'node:crypto';
+import type { ResponseHead } from '#proxy/exchange/exchange.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { durationMs } from '#proxy/primitives/duration.ts';
+import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
+import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { Getter } from '#proxy/variables/built-in.ts';
+import { compileText } from '#proxy/variables/text.ts';
+import type { Variables } from '#proxy/variables/variables.ts';
+import type { ForwardAuthSpec } from './schema.ts';
+
+interface Entry {
+  readonly head: ResponseHead;
+  readonly until: number;
+  /** Digest of the request headers that `Vary` names. */
+  readonly variant: string;
+}
+
+/** Separate, so that a flood of wrong credentials cannot evict sessions. */
+const admissions = new RecentTexts<Entry>(16 * 1024 * 1024);
+const refusals = new RecentTexts<Entry>(2 * 1024 * 1024);
+
+export class VerdictCache {
+  private readonly salt = randomUUID();
+  private readonly session: Getter;
+  private readonly durations: ReadonlyMap<string, number>;
+  private readonly clock: Pick<FilterScope, 'now'>;
+
+  constructor({ key, durations }: NonNullable<ForwardAuthSpec['cache']>, clock: Pick<FilterScope, 'now'>) {
+    this.session = compileText(key);
+    this.durations = new Map(Object.entries(durations).map(([status, time]) => [status, durationMs(time)]));
+    this.clock = clock;
+  }
+
+  /** Null if the key is empty: all clients that lack its header or cookie would share one verdict. */
+  keyOf(variables: Variables, { method, target, headers }: UpstreamRequest): string | null {
+    const session = this.session(variables);
+    if (session === '') return null;
+    return digest([this.salt, session, variables.authority, method, target, headers.getAll('authorization')]);
+  }
+
+  get(key: string, request: UpstreamRequest): ResponseHead | null {
+    return this.usable(refusals.get(key), request) ?? this.usable(admissions.get(key), request);
+  }
+
+  set(key: string, request: UpstreamRequest, { status, headers }: ResponseHead): void {
+    const stated = this.durations.get(String(status)) ?? this.durations.get('any') ?? 0;
+    const lifetime = Math.min(stated, allowedLifetime(headers));
+    if (!(lifetime > 0)) return;
+    // The parser's strings may be slices that keep a whole read buffer alive.
+    const [names, values] = structuredClone([headers.names, headers.values] as const);
+    const head = { status, reason: '', headers: new HeaderList(names, values) };
+    const size = [...names, ...values].reduce((sum, text) => sum + text.length + 32, 0);
+    const entry = { head, until: this.clock.now() + lifetime, variant: variantOf(head, request) };
+    (status < 300 ? admissions : refusals).set(key, entry, size);
+  }
+
+  private usable(entry: Entry | undefined, request: UpstreamRequest): ResponseHead | null {
+    if (entry === undefined || entry.until <= this.clock.now()) return null;
+    return entry.variant === variantOf(entry.head, request) ? entry.head : null;
+  }
+}
+
+/** In milliseconds; NaN if the server states an invalid time. */
+function allowedLifetime(headers: HeaderList): number {
+  const control = headers.getAll('cache-control').join(',');
+  if (headers.has('set-cookie') || headers.getAll('vary').some((names) => names.includes('*'))) return 0;
+  if (/no-store|no-cache|private/i.test(control)) return 0;
+  const [, age] = /s-maxage=(\d*)/i.exec(control) ?? /max-age=(\d*)/i.exec(control) ?? [];
+  const seconds = headers.get('x-accel-expires') ?? age;
+  if (seconds !== undefined) return Number(seconds) * 1000;
+  const expires = headers.get('expires');
+  return expires === undefined ? Number.POSITIVE_INFINITY : Date.parse(expires) - Date.now();
+}
+
+function variantOf({ headers }: ResponseHead, request: UpstreamRequest): string {
+  if (!headers.has('vary')) return '';
+  const names = headers.getAll('vary').join(',').toLowerCase().split(',');
+  return digest(names.map((name) => request.headers.getAll(name.trim())));
+}
+
+function digest(parts: readonly unknown[]): string {
+  return hash('sha256', JSON.stringify(parts), 'base64');
+}
