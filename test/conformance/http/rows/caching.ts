@@ -79,7 +79,7 @@ export const caching: readonly Row[] = [
           ...asked([get(path, `${name}: ${draw.word()}.evil.test`), get(path)], []),
           name,
           origin: (side, request) =>
-            void side.send(sized(valuesOf(request, name)[0] ?? 'a.test', 'Cache-Control: max-age=60')),
+            void side.send(sized(valuesOf(request.fields, name)[0] ?? 'a.test', 'Cache-Control: max-age=60')),
           expect: [answerBody('a.test', 1)],
         };
       });
