@@ -48,7 +48,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   const former = kit.previous?.filters.find(({ name }) => name === content.name);
   if (former?.matches(content.kind, text, upstreams) === true) return former.retain();
 
-  const spec = parseSpec(definition, content, path);
+  const spec = sharedSpec(definition, text, () => parseSpec(definition, content, path));
   const values = valuesOf(content, place);
   const ofKind = former?.kind === content.kind ? former : undefined;
   const { events = noEvents, counts } = definition.schema;
@@ -121,6 +121,23 @@ function textOf({ spec, values, sharedValues, inside }: FilterContent): string {
   if (values === undefined && sharedValues === undefined) return text;
   // Names of shared values have a digest of their content.
   return `${text} ${sha256Hex(canonicalJson([values ?? {}, sharedValues ?? {}]))}`;
+}
+
+type Spec = Record<string, unknown>;
+
+const recentSpecs = new WeakMap<FilterDefinition, Map<string, Spec>>();
+const mostRecentSpecs = 256;
+const longestRecentSpec = 8192;
+
+/** Filters never change their spec, so equal ones are parsed once. */
+function sharedSpec(definition: FilterDefinition, text: string, parse: () => Spec): Spec {
+  if (text.length > longestRecentSpec || definition.schema.runsModule === true) return parse();
+  const recent = recentSpecs.get(definition) ?? new Map<string, Spec>();
+  recentSpecs.set(definition, recent);
+  const spec = recent.get(text) ?? parse();
+  if (recent.size >= mostRecentSpecs) recent.clear();
+  recent.set(text, spec);
+  return spec;
 }
 
 /** Again, because this proxy may be older than its operator: a field that it does not know must not be passed over. */

@@ -12,6 +12,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { clientFor, installCrds, startApiServer } from '#test/support/api-server.ts';
 import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { annotations } from './cluster/annotations.ts';
 import { away } from './cluster/away.ts';
 import { change } from './cluster/change.ts';
 import { coldStart } from './cluster/cold-start.ts';
@@ -34,6 +35,7 @@ const rows: Readonly<Record<string, (bench: Bench) => Promise<Outcome>>> = {
   fan: fanOut,
   leader,
   away,
+  annotations,
   change,
   cold: (bench) => coldStart(bench, bench.short ? 2000 : 10_000),
   webhook,
@@ -41,7 +43,7 @@ const rows: Readonly<Record<string, (bench: Bench) => Promise<Outcome>>> = {
 };
 
 /** Judged by few samples in a short run, which one bad moment of the machine can spoil: what is slow is slow twice. */
-const timed: ReadonlySet<string> = new Set(['small', 'endpoints', 'fan', 'change', 'cold', 'webhook']);
+const timed: ReadonlySet<string> = new Set(['small', 'endpoints', 'fan', 'annotations', 'change', 'cold', 'webhook']);
 
 const { values } = parseArgs({
   options: {

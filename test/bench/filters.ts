@@ -4,6 +4,9 @@
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { noNginxClass } from '#operator/nginx/options.ts';
+import { pipelineOf } from '#operator/nginx/pipeline.ts';
+import { translate } from '#operator/nginx/translate.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { FilterTemplate } from '#proxy/filters/template-run.ts';
@@ -81,9 +84,39 @@ export async function measureFilters(): Promise<FilterFigures[]> {
     },
     { what: 'retry, circuit breaker and time limit that do not trigger', bar: 1, micros: measurePolicies(answering) },
     { what: 'least requests, outlier detection and concurrency limit', bar: 1, micros: measureSelection() },
+    {
+      what: 'ten annotations of ingress-nginx, with rewrite, CORS, address list and limit',
+      bar: 3,
+      micros: await measureAnnotations(),
+    },
     { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
     { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
   ];
+}
+
+const tenAnnotations = {
+  'use-regex': 'true',
+  'rewrite-target': '/$2',
+  'enable-cors': 'true',
+  'cors-allow-origin': 'https://shop.example',
+  'denylist-source-range': '203.0.113.0/24',
+  'limit-rps': '1000000',
+  'upstream-vhost': 'shop.internal',
+  'proxy-body-size': '8m',
+  'proxy-read-timeout': '600',
+  'ssl-redirect': 'false',
+};
+
+/** Compared with a plain Ingress, so the headers that the class nginx sets by default count too. */
+async function measureAnnotations(): Promise<number> {
+  const { route } = translate(tenAnnotations, { options: noNginxClass, isNginxClass: true });
+  const place = { pattern: '/data(/|$)(.*)', variables: {}, matched: true, pools: { proxy: {} } };
+  const specs = pipelineOf(route, place)['filters'] as Spec[];
+  const [annotated, plain] = [
+    await measure(specs, () => ['Accept', '*/*']),
+    await measure(specs.slice(-1), () => ['Accept', '*/*']),
+  ];
+  return annotated - plain;
 }
 
 /** Only renders: what becomes of the text is up to each filter. */
@@ -103,7 +136,7 @@ async function measure(
 ): Promise<number> {
   const kit = new TestKit(...filters.values(), rendering);
   kit.upstreams.set(answering.name, answering);
-  const built = specs.map(({ kind, ...spec }, i) => {
+  const built = specs.map(({ kind, name: _name, ...spec }, i) => {
     const schema = kit.filters.get(kind)?.schema.spec;
     const upstreams = 'pools' in spec ? { 'pools[0]': answering.name } : {};
     return { name: `f${i}`, kind, spec: schema?.parse(spec) as Record<string, unknown>, upstreams, values };

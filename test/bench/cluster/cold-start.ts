@@ -13,12 +13,7 @@ import type { App } from './world.ts';
 export async function coldStart({ world, ...bench }: Bench, size: number): Promise<Outcome> {
   await world.grow(size);
   await using gateway = await Gateway.create({ world, ...bench });
-  const began = performance.now();
-  const { operator, proxy } = await gateway.start();
-  const ready = (performance.now() - began) / 1000;
-  await until('the listeners are open', async () => (await accepts(gateway.port)) && accepts(gateway.tlsPort));
-  const rounds = await sweep(world.apps(), gateway);
-  const all = (performance.now() - began) / 1000;
+  const { operator, proxy, ready, all, rounds } = await startServing(gateway, world.apps());
   const peaks = [memoryOf(operator).peak, memoryOf(proxy).peak];
   await sleep(restMs);
   const [ofOperator, ofProxy] = [memoryOf(operator), memoryOf(proxy)];
@@ -38,6 +33,17 @@ export async function coldStart({ world, ...bench }: Bench, size: number): Promi
       { what: `${title}: peaks of operator and proxy`, value: `${peaks.map((peak) => shown(peak)).join(' and ')} MiB` },
     ],
   };
+}
+
+/** `ready` and `all`: seconds until the proxy is ready, and until every host has answered. */
+export async function startServing(gateway: Gateway, apps: readonly App[]) {
+  const began = performance.now();
+  const { operator, proxy } = await gateway.start();
+  const ready = (performance.now() - began) / 1000;
+  await until('the listeners are open', async () => (await accepts(gateway.port)) && accepts(gateway.tlsPort));
+  const rounds = await sweep(apps, gateway);
+  const all = (performance.now() - began) / 1000;
+  return { operator, proxy, ready, all, rounds };
 }
 
 /** Memory is taken so long after the last answer: connections to all the Pods are idle then, and are kept. */
