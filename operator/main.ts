@@ -15,6 +15,7 @@ import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import { trimAfter } from '#proxy/process/trim.ts';
 import { createCompiler, type Compiler, type CompilerOptions } from './compile/compile.ts';
+import { nginxOptionsOf } from './settings/ingress.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
 import { datedReader } from './loop/dated.ts';
 import { editJudge } from './admission/edit-judge.ts';
@@ -215,7 +216,15 @@ export async function startOperator(settings: OperatorSettings, options: Operato
       ? {}
       : {
           writing: run.use(
-            openWriting(settings, { client, source: cluster, leadership, fleetKnown, clock: systemClock, log }),
+            openWriting(settings, {
+              client,
+              source: cluster,
+              leadership,
+              fleetKnown,
+              nginx: nginxOptionsOf(settings),
+              clock: systemClock,
+              log,
+            }),
           ),
         };
   const control = run.use(await start({ source, compiling, log, print, ...waits, ...writing }));
@@ -304,7 +313,18 @@ function clusterSource(settings: OperatorSettings, client: ApiClient, log: Log):
   const { namespace: namespaces, className, configMaps, defaultCertificate } = settings;
   const random = (): number => Math.random();
   const secrets = defaultCertificate === '' ? [] : [defaultCertificate];
-  return kubernetesSource({ client, namespaces, className, configMaps, secrets, clock: systemClock, random, log });
+  const nginx = nginxOptionsOf(settings);
+  return kubernetesSource({
+    client,
+    namespaces,
+    className,
+    configMaps,
+    secrets,
+    nginx,
+    clock: systemClock,
+    random,
+    log,
+  });
 }
 
 /** `easegress operator`: from start to signal to a clean end. */

@@ -51,6 +51,20 @@ ingressClass:
   annotations: {}
   # Default: megaease.com/ingress-controller, followed by a slash and className unless that is `easegress`.
   controllerValue: ''
+# Ingresses of ingress-nginx, unchanged. See docs/from-ingress-nginx.md.
+nginxClass:
+  # Also serve the Ingresses of this class, whether or not its IngressClass exists.
+  enabled: false
+  # Name of the class.
+  name: nginx
+  # Count Ingresses without a class as part of it, like --watch-ingress-without-class.
+  classless: false
+  # Write our address to their status. external-dns then moves all their hosts. If false, their status is never touched.
+  publish: false
+  # Options of the controller's ConfigMap, as `easegress migrate nginx --configmap` prints them.
+  config: {}
+# Translate the snippet annotations of ingress-nginx into filters.
+nginxSnippets: false
 # The ports that serve Ingresses, by their names in proxy.ports.
 ingressPorts:
   # Port for plain HTTP.

@@ -191,7 +191,14 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   'operator/sources': { rooms: ['operator/resources', ...contract] },
   'operator/sources/kubernetes.ts': {
-    rooms: ['operator/sources', 'operator/kubernetes', 'operator/resources', 'proxy/process', ...contract],
+    rooms: [
+      'operator/nginx/options.ts',
+      'operator/sources',
+      'operator/kubernetes',
+      'operator/resources',
+      'proxy/process',
+      ...contract,
+    ],
   },
   'operator/sources/yaml.ts': {
     rooms: ['operator/sources/yaml-reasons.ts', 'operator/resources', ...contract],
@@ -207,6 +214,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   'operator/status': { rooms: ['operator/resources', 'operator/store', 'operator/compile/result.ts', ...contract] },
   'operator/status/writing': {
     rooms: [
+      'operator/nginx/options.ts',
       'operator/status',
       'operator/store',
       'operator/kubernetes',
@@ -226,6 +234,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   'operator/admission': {
     rooms: [
+      'operator/nginx/options.ts',
       'operator/compile',
       'operator/kubernetes',
       'operator/resources',
@@ -253,6 +262,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   'operator/commands': {
     rooms: [
+      'operator/nginx',
       'operator/purge/messages.ts',
       'operator/compile',
       'operator/settings',
@@ -304,6 +314,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Flags and environment variables of the operator, and what they say to each part.
   'operator/settings': {
     rooms: [
+      'operator/nginx',
       'operator/compile',
       'operator/resources',
       'operator/status/writing/addresses.ts',

@@ -63,6 +63,8 @@ const rules: Readonly<Record<string, Json>> = {
   className: { ...text(`^${names}$`), maxLength: 100 },
   'ingressClass.name': { ...text(`^$|^${names}$`), maxLength: 253 },
   'ingressClass.controllerValue': text('^$|^[^/ ]+/[^ ]+$'),
+  'nginxClass.name': { ...text(`^${names}$`), maxLength: 253 },
+  'nginxClass.config': { type: ['object', 'null'], additionalProperties: { type: ['string', 'number', 'boolean'] } },
   ingressPublicPort: number(0, 65_535),
   defaultCertificate: text('^$|^[^/]+/[^/]+$'),
   watchNamespaces: texts(`^${label}$`),

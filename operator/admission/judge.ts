@@ -9,6 +9,7 @@
 // - Ingresses, which many controllers share, are never denied: what is wrong with one of ours is a warning.
 
 import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
+import { isNginxClass, noNginxClass } from '#operator/nginx/options.ts';
 import { classNameOf } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
 import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
@@ -147,6 +148,8 @@ function isOurs({ kind }: ResourceKind, object: Mapping, kit: JudgeKit): boolean
   if (kind === 'HTTPServer') return classNameOf(spec) === kit.className;
   if (kind !== 'Ingress') return true;
   const named = spec['ingressClassName'];
+  const stated = [named, legacyClassOf(object)].find((name) => typeof name === 'string') ?? null;
+  if (isNginxClass(kit.compiler.ingress?.nginx ?? noNginxClass, stated)) return true;
   // The API server has put the default class into the field of one that names none.
   if (typeof named !== 'string') return legacyClassOf(object) === kit.ingressClass;
   const known = kit.find(keyOf({ kind: 'IngressClass', namespace: '', name: named }));

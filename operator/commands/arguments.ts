@@ -101,6 +101,18 @@ interface Sorted {
   readonly rest: readonly string[];
 }
 
+/** Flags whose value is optional, with the form of that value. The address that `explain` takes has a dot or a slash. */
+const optionalValues: ReadonlyMap<string, RegExp> = new Map([
+  ['--nginx-class', /^(\w[\w-]*)?$/],
+  ['--nginx-classless', /^\w+$/],
+  ['--nginx-snippets', /^\w+$/],
+]);
+
+function isBare(flag: string, next: string | undefined): boolean {
+  const value = optionalValues.get(flag);
+  return value !== undefined && (next === undefined || !value.test(next));
+}
+
 /** A flag takes the argument behind it unless that is a flag too; `--kubernetes` needs none. */
 export function sorted(argv: readonly string[], repeatable: readonly string[], flags: ReadonlySet<string>): Sorted {
   const several = new Map<string, string[]>();
@@ -123,7 +135,7 @@ export function sorted(argv: readonly string[], repeatable: readonly string[], f
       several.set(flag, [...(several.get(flag) ?? []), value]);
     } else {
       if (!flags.has(flag)) throw new SettingsError(unknownFlag(flag, [...repeatable, ...flags]));
-      const needs = values.length === 0 && flag !== '--kubernetes';
+      const needs = values.length === 0 && flag !== '--kubernetes' && !isBare(flag, next);
       if (needs && next === undefined) throw new SettingsError(`${typed} needs a value`);
       const takes = needs && next !== undefined;
       rest.push(takes ? `${flag}=${next}` : [flag, ...values].join('='));

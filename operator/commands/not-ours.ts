@@ -6,6 +6,7 @@ import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
 import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
+import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 
 /** A line that goes on from the name of the object; null = it is ours, or nobody's and has a finding. */
@@ -45,6 +46,7 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
   };
 
   return (object) => {
+    if (hasNginxClass(object, ingress.nginx)) return null;
     if (object.kind === 'Ingress') return ofIngress(object);
     if (object.kind !== 'HTTPServer') return null;
     const className = classNameOf(object.spec);

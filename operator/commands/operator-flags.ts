@@ -25,6 +25,10 @@ const taken = [
   '--ingress-ports',
   '--ingress-public-port',
   '--namespace',
+  '--nginx-class',
+  '--nginx-classless',
+  '--nginx-config',
+  '--nginx-snippets',
   '--tenancy',
 ];
 

@@ -9,6 +9,7 @@ import { openCluster } from '#operator/kubernetes/open-cluster.ts';
 import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/read-object.ts';
 import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
+import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
 import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -39,12 +40,13 @@ interface Reach {
   /** Empty: all. */
   readonly namespace: readonly string[];
   readonly configMaps: boolean;
+  readonly nginx?: NginxOptions | undefined;
 }
 
 /** `named`: the namespaces that somebody typed, which then have to be there. */
 export async function readCluster(
   client: ApiClient,
-  { namespace: namespaces, configMaps }: Reach,
+  { namespace: namespaces, configMaps, nginx }: Reach,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
   const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
@@ -57,7 +59,7 @@ export async function readCluster(
   const raws = kept.map(({ raw }) => raw);
   const keys = [
     ...raws.flatMap((raw) => secretReferences(raw)).map((key) => `Secret/${key}`),
-    ...(configMaps ? raws.flatMap(configMapReferences).map((key) => `ConfigMap/${key}`) : []),
+    ...(configMaps ? raws.flatMap((raw) => configMapReferences(raw, nginx)).map((key) => `ConfigMap/${key}`) : []),
   ];
   const referenced = await readReferenced(client, keys, namespaces);
   return {

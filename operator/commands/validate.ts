@@ -16,7 +16,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const input = await readInput(asked, terminal);
   const { findings } = judge(input, terminal.now);
   const errors = findings.filter(({ severity }) => severity === 'error').length;
-  const warnings = findings.length - errors;
+  const warnings = findings.filter(({ severity }) => severity === 'warning').length;
   const counts = `${counted(input.judged.size, 'object')}, ${counted(errors, 'error')}, ${counted(warnings, 'warning')}`;
   const why = whyNotOurs(input.objects, input.compiler);
   const notOurs = input.objects.flatMap((object) => {

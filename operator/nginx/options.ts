@@ -10,6 +10,9 @@ export interface NginxOptions {
   readonly config: Readonly<Record<string, string>>;
 }
 
+/** Options whose value is `namespace/name` of a ConfigMap. */
+export const configMapOptions: readonly string[] = ['add-headers', 'proxy-set-headers'];
+
 export const noNginxClass: NginxOptions = { className: '', classless: false, snippets: false, config: {} };
 
 /** `stated`: the class in the field, else in the deprecated annotation. */

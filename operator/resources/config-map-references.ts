@@ -1,7 +1,10 @@
 // Finds the ConfigMaps that filters of an object refer to, for the Kubernetes source, which fetches them. References have
 // the form `{valueFrom: {configMapKeyRef: {name, namespace?}}}`, in any field. compile checks whether they are allowed.
 
+import { parseObjectName } from '#operator/nginx/keys.ts';
+import { configMapOptions, type NginxOptions } from '#operator/nginx/options.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
+import { hasNginxClass } from './nginx-class.ts';
 import type { RawObject } from './object.ts';
 
 const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter']);
@@ -9,11 +12,15 @@ const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter'
 const most = 1024;
 
 /** `namespace/name`, without duplicates. */
-export function configMapReferences({ kind, namespace, spec, annotations }: RawObject): readonly string[] {
+export function configMapReferences(object: RawObject, nginx?: NginxOptions): readonly string[] {
+  const { kind, namespace, spec, annotations } = object;
   if (kind === 'Ingress') {
-    return [
-      ...new Set(objectsNamed(annotations, 'ConfigMap').map((one) => `${one.namespace ?? namespace}/${one.name}`)),
+    const options = hasNginxClass(object, nginx) ? configMapOptions : [];
+    const named = [
+      ...objectsNamed(annotations, 'ConfigMap'),
+      ...options.flatMap((option) => parseObjectName(nginx?.config[option]?.trim() ?? '') ?? []),
     ];
+    return [...new Set(named.map((one) => `${one.namespace ?? namespace}/${one.name}`))];
   }
   if (!kinds.has(kind)) return [];
   const found = new Set<string>();

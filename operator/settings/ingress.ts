@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { flagOf, oneOf, readSettings } from '#proxy/process/flags.ts';
+import type { NginxOptions } from '#operator/nginx/options.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
 
@@ -43,8 +44,10 @@ export const ingressFields = {
   nginxClass: z
     .string()
     .max(253)
+    // A flag without a value arrives as `true`.
+    .transform((name) => (name === 'true' ? 'nginx' : name))
     .default('')
-    .describe('also serve the Ingresses of this class of ingress-nginx, such as nginx'),
+    .describe('also serve the Ingresses of this class of ingress-nginx; without a value: nginx'),
   nginxClassless: off.describe('count Ingresses without a class as those of --nginx-class'),
   nginxSnippets: off.describe('translate the snippet annotations of ingress-nginx'),
   nginxConfig: z
@@ -80,14 +83,18 @@ export function ingressOptionsOf(
     classByName: !kubernetes || namespace.length > 0,
     classless: !kubernetes,
     externalNames,
-    nginx: {
-      className: settings.nginxClass,
-      classless: settings.nginxClassless,
-      snippets: settings.nginxSnippets,
-      config: settings.nginxConfig,
-    },
+    nginx: nginxOptionsOf(settings),
     namespaces: kubernetes ? namespace : [],
     defaultCertificate: defaultCertificate === '' ? null : defaultCertificate,
+  };
+}
+
+export function nginxOptionsOf(settings: IngressSettings): NginxOptions {
+  return {
+    className: settings.nginxClass,
+    classless: settings.nginxClassless,
+    snippets: settings.nginxSnippets,
+    config: settings.nginxConfig,
   };
 }
 

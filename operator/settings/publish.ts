@@ -24,6 +24,10 @@ export const publishFields = {
     .transform((text) => text === 'true')
     .prefault('false')
     .describe('write the addresses of the nodes with a ready proxy to the status of Ingresses'),
+  nginxPublish: oneOf('true', 'false')
+    .transform((text) => text === 'true')
+    .prefault('false')
+    .describe('also write the address to the Ingresses of --nginx-class'),
 };
 
 export function publishFault(settings: {

@@ -18,6 +18,7 @@ import { ReferencedObjects } from '#operator/kubernetes/referenced-objects.ts';
 import { troubleOf, type Trouble } from '#operator/kubernetes/trouble.ts';
 import { readApiObject, type ApiObject } from '#operator/kubernetes/watch-lines.ts';
 import type { Clock } from '#proxy/process/clock.ts';
+import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
 import { clusterKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -37,6 +38,8 @@ export interface KubernetesOptions {
   readonly secrets?: readonly string[];
   /** Whether ConfigMaps are read. Default: no. */
   readonly configMaps?: boolean;
+  /** Its options can name ConfigMaps. */
+  readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
   readonly kinds?: readonly ResourceKind[];
   readonly clock: Clock;
@@ -268,7 +271,9 @@ class ClusterSource implements KubernetesSource {
 
   private referencesOf(raw: RawObject): readonly string[] {
     const secrets = of('Secret', secretReferences(raw, this.options.className));
-    return this.options.configMaps === true ? [...secrets, ...of('ConfigMap', configMapReferences(raw))] : secrets;
+    return this.options.configMaps === true
+      ? [...secrets, ...of('ConfigMap', configMapReferences(raw, this.options.nginx))]
+      : secrets;
   }
 
   private removed(object: ObjectKey): void {

@@ -40,6 +40,15 @@ export const combinations: Readonly<Record<string, Values>> = {
     references: { configMaps: true },
     customFilters: { enabled: true },
   },
+  'the class of ingress-nginx': {
+    nginxClass: {
+      enabled: true,
+      classless: true,
+      publish: true,
+      config: { hsts: false, 'proxy-cookie-path': "/ /it's$(x)" },
+    },
+    nginxSnippets: true,
+  },
   'addresses that are stated': { publish: { addresses: ['203.0.113.7', 'gateway.example.com'] } },
   'no address': { publish: { from: 'none' }, webhook: { enabled: false }, rbac: { create: false } },
   'scaling by load': {

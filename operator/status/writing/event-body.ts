@@ -11,6 +11,8 @@ export interface Told {
   readonly reason: string;
   readonly action: string;
   readonly note: string;
+  /** Default: Warning. */
+  readonly type?: 'Normal';
 }
 
 type Mapping = Readonly<Record<string, unknown>>;
@@ -32,7 +34,7 @@ export function eventBody(key: string, told: Told, { now, instance }: { now: num
     eventTime: microTime(now),
     reportingController: 'easegress.megaease.com/operator',
     reportingInstance: instance.slice(0, 128),
-    type: 'Warning',
+    type: told.type ?? 'Warning',
     regarding: told.about,
     reason: told.reason,
     action: told.action,

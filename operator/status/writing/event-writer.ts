@@ -19,6 +19,7 @@ import {
   type Told,
 } from './event-body.ts';
 import { EventShares } from './event-shares.ts';
+import { ingressEvents, VerdictRation } from './ingress-events.ts';
 import { ProxyEvents, type ProxyEventOptions } from './proxy-events.ts';
 import { hasAddresses } from './status-body.ts';
 import { type Attempt, nothing } from './write-queue.ts';
@@ -43,7 +44,8 @@ export class EventWriter implements Disposable {
   private readonly proxies: ProxyEvents;
   /** Not created yet. */
   private readonly pending: EventShares;
-  /** Keys that were told, oldest first. */
+  private readonly ration = new VerdictRation();
+  /** Keys of Events that were created or rationed away, oldest first. */
   private readonly told = new Set<string>();
   private readonly byObject = new Map<string, ReadonlySet<string>>();
   /** Those that wait to see whether another gateway serves the Ingress, with what ends the wait. */
@@ -97,7 +99,8 @@ export class EventWriter implements Disposable {
     for (const [name, told] of events) {
       if (this.told.has(name) || this.pending.has(name)) continue;
       if (told.reason === 'IngressClassNotFound') this.doubt(key, name, told);
-      else this.pending.add(name, told);
+      else if (this.ration.admits(told, this.options.clock.now())) this.pending.add(name, told);
+      else this.remember(name);
     }
   }
 
@@ -148,6 +151,10 @@ export class EventWriter implements Disposable {
       if (!isThere(error) && !isNowhere(error)) throw error;
     }
     this.pending.remove(key);
+    this.remember(key);
+  }
+
+  private remember(key: string): void {
     this.told.add(key);
     const [oldest] = this.told;
     if (this.told.size > mostRemembered && oldest !== undefined) this.told.delete(oldest);
@@ -156,17 +163,7 @@ export class EventWriter implements Disposable {
 
 /** Of an Ingress everything that was found; of our own kinds, which have conditions, only what proxies refuse. */
 function eventsOf({ object, conditions, diagnostics }: ObjectStatus, about: Told['about']): Told[] {
-  const events: Told[] = [];
-  if (object.kind === 'Ingress') {
-    for (const { code, path, message } of diagnostics) {
-      events.push({
-        about,
-        reason: code,
-        action: 'Compile',
-        note: noteOf(path === '' ? message : `${path}: ${message}`),
-      });
-    }
-  }
+  const events = object.kind === 'Ingress' ? ingressEvents(diagnostics, about) : [];
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {
     // How many proxies refuse it changes while they answer, and makes no other Event.

@@ -4,6 +4,8 @@
 import { onceBack } from '#operator/kubernetes/back-off.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
+import type { NginxOptions } from '#operator/nginx/options.ts';
+import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Condition } from '#operator/status/conditions.ts';
 import type { StatusTable } from '#operator/status/status.ts';
@@ -16,12 +18,14 @@ import { StatusWriter, type ObservedObjects } from './status-writer.ts';
 export interface WritingSettings extends PublishSettings {
   readonly className: string;
   readonly podName: string;
+  readonly nginxPublish?: boolean;
 }
 
 export interface WritingKit {
   readonly client: ApiClient;
   readonly source: ObservedObjects;
   readonly leadership: Leadership;
+  readonly nginx?: NginxOptions;
   /** Whether every replica has told what its proxies run. Whoever knows it calls StatusWriter.refresh() then. */
   readonly fleetKnown?: () => boolean;
   readonly clock: Clock;
@@ -57,6 +61,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
         statuses,
         objectOf: (key) => store.get(key),
         addresses,
+        leavesStatus: (object) => settings.nginxPublish !== true && hasNginxClass(object, kit.nginx),
         className,
         instance: podName === '' ? 'easegress-operator' : podName,
         clock,

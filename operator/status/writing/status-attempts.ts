@@ -30,6 +30,8 @@ export interface AttemptOptions {
   /** As the API server has it, as far as the source has seen. */
   readonly observed: (key: string) => Observed | undefined;
   readonly addresses: () => readonly PublishedAddress[];
+  /** Whether another controller writes the object's status, although we serve it. */
+  readonly leavesStatus?: (object: RawObject) => boolean;
   readonly className: string;
   /** Whether every replica has told what its proxies run; asked for the first ten seconds of a term. */
   readonly fleetKnown: () => boolean;
@@ -119,6 +121,11 @@ export class StatusAttempts {
     const track = this.tracks.get(key) ?? newTrack();
     const present = track.answer ?? this.options.observed(key);
     if (status === undefined || object === undefined || present === undefined) return nothing;
+    // Even our own address stays until the other controller replaces it: without any, external-dns deletes the host.
+    if (this.options.leavesStatus?.(object) === true) {
+      this.drop(key);
+      return nothing;
+    }
     const looked = { key, status, object, present, track };
     const attempt = this.isOurs(looked)
       ? object.kind === 'Ingress'

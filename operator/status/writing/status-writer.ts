@@ -27,6 +27,8 @@ export interface StatusWriterOptions {
   readonly objectOf: (key: string) => RawObject | undefined;
   readonly source: ObservedObjects;
   readonly addresses: AddressSource;
+  /** Whether another controller writes the object's status, although we serve it. */
+  readonly leavesStatus?: (object: RawObject) => boolean;
   readonly className: string;
   /** Who writes, in Events. */
   readonly instance: string;

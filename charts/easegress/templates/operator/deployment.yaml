@@ -71,6 +71,25 @@ spec:
             {{- if eq (.Values.tenancy | default "trusted") "strict" }}
             - --tenancy=strict
             {{- end }}
+            {{- if (.Values.nginxClass).enabled }}
+            - --nginx-class={{ .Values.nginxClass.name | default "nginx" }}
+            {{- if .Values.nginxClass.classless }}
+            - --nginx-classless=true
+            {{- end }}
+            {{- if .Values.nginxClass.publish }}
+            - --nginx-publish=true
+            {{- end }}
+            {{- with .Values.nginxClass.config }}
+            {{- if and (or (get . "add-headers") (get . "proxy-set-headers")) (not ($.Values.references).configMaps) }}
+            {{- fail "nginxClass.config: add-headers and proxy-set-headers name ConfigMaps; also set references.configMaps: true" }}
+            {{- end }}
+            {{- /* Kubernetes expands `$(NAME)` and `$$` in arguments. */}}
+            - {{ printf "--nginx-config=%s" (toJson . | replace "$" "\\u0024") | quote }}
+            {{- end }}
+            {{- end }}
+            {{- if .Values.nginxSnippets }}
+            - --nginx-snippets=true
+            {{- end }}
             {{- if .Values.externalNames }}
             - --external-names=true
             {{- end }}

@@ -1,0 +1,48 @@
+// The Events of an Ingress, which has no conditions. Almost every Ingress of ingress-nginx has verdicts on its annotations
+// that need no action, so these are rationed: a start among thousands of Ingresses must not flood the cluster.
+
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { noteOf, type Told } from './event-body.ts';
+
+const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
+const rationed: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers']);
+
+/** Faults come first. Annotations without a meaning share one Event. */
+export function ingressEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
+  const event = (reason: string, text: string): Told => ({
+    about,
+    reason,
+    action: 'Compile',
+    note: noteOf(text),
+    ...(normal.has(reason) ? { type: 'Normal' } : {}),
+  });
+  const events = diagnostics
+    .filter(({ code }) => code !== 'AnnotationWithoutMeaning')
+    .toSorted((a, b) => Number(rationed.has(a.code)) - Number(rationed.has(b.code)))
+    .map(({ code, path, message }) => event(code, path === '' ? message : `${path}: ${message}`));
+  const meaningless = diagnostics.filter(({ code }) => code === 'AnnotationWithoutMeaning');
+  if (meaningless.length === 0) return events;
+  const sentences = [...Map.groupBy(meaningless, ({ message }) => message)].map(
+    ([message, same]) => `${same.map(({ path }) => path.slice(path.indexOf('/') + 1, -2)).join(', ')}: ${message}`,
+  );
+  return [...events, event('AnnotationWithoutMeaning', sentences.join('. '))];
+}
+
+export const verdictBurst = 300;
+const verdictsPerSecond = 2;
+
+/** A token bucket. Events about what is not served as written are never rationed. */
+export class VerdictRation {
+  private tokens = verdictBurst;
+  private refilled = -Infinity;
+
+  /** `now`: milliseconds. */
+  admits({ reason }: Told, now: number): boolean {
+    if (!rationed.has(reason)) return true;
+    this.tokens = Math.min(verdictBurst, this.tokens + ((now - this.refilled) / 1000) * verdictsPerSecond);
+    this.refilled = now;
+    if (this.tokens < 1) return false;
+    this.tokens--;
+    return true;
+  }
+}
