@@ -17,7 +17,7 @@ function lineOf(live: ReportedState, total: number, now: number): string {
   const { object, pool, subject, state, until, reason, proxies, hosts } = live;
   const place = pool === '' ? object : `${object} (${pool})`;
   const end = until === null ? '' : ` until ${timeOf(new Date(until), now)}`;
-  const names = proxies > hosts.length ? [...hosts, '…'] : hosts;
+  const names = [...new Set(hosts), ...(proxies > hosts.length ? ['…'] : [])];
   const where = total > 1 ? ` on ${proxies} of ${total} proxies (${names.join(', ')})` : '';
   return [place, `${subject} is ${state}${end}${where}`, reason].filter((part) => part !== '').join(': ');
 }

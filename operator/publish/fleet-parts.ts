@@ -62,7 +62,8 @@ export class FleetParts {
     if (values === null) return;
     const { name, connection } = from;
     const parts = this.senders.get(name)?.parts ?? new Map<string, Part>();
-    if (state.proxies === 0) parts.delete(keyOf(place));
+    const withdrawn = state.proxies === 0 || (isFast(place.topic) && Object.keys(values).length === 0);
+    if (withdrawn) parts.delete(keyOf(place));
     else parts.set(keyOf(place), { place, values, proxies: state.proxies, at: this.now() });
     this.senders.set(name, { connection, parts, leftAt: null });
     if (isFast(place.topic)) this.onFast?.();

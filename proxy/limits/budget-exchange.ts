@@ -20,6 +20,8 @@ const idleDemand = 0.05;
 /** A client is only reported after it has used this part of an equal share. */
 const reportFrom = 0.25;
 const reconnectMs = 15_000;
+/** Clients in the reports of all proxies together, so that the work of the operator does not grow with the fleet. */
+const clientsPerRound = 3 * maxSharedBudgets;
 const unused: BudgetUse = [0, 0, 0, 0];
 
 export class BudgetExchange {
@@ -27,6 +29,7 @@ export class BudgetExchange {
   private readonly receipt: string;
   private readonly sent = new Map<number, BudgetUses>();
   private sequence = 0;
+  private truncated = false;
   private hasHeard = false;
   private incompleteSince: number | null = null;
   private reportedAt: number | null = null;
@@ -48,7 +51,7 @@ export class BudgetExchange {
     const seconds = Math.min(settleMs, Math.max(fastIntervalMs, now - (this.reportedAt ?? now))) / 1000;
     this.reportedAt = now;
     const uses: [id: number, use: BudgetUse][] = [];
-    for (const id of this.candidates()) {
+    for (const id of this.candidates(now)) {
       const budget = table.open(id, now);
       if (budget === null) continue;
       const demand = smoothed(this.demands.get(id) ?? 0, budget.asked, seconds);
@@ -59,9 +62,11 @@ export class BudgetExchange {
       budget.asked = 0;
       table.close();
     }
+    const routes = uses.filter(([id]) => isRoute(id)).length;
     const busiest = uses
       .toSorted(([a, [demandA]], [b, [demandB]]) => Number(isRoute(b)) - Number(isRoute(a)) || demandB - demandA)
-      .slice(0, maxSharedBudgets - 1);
+      .slice(0, Math.min(maxSharedBudgets - 1, routes + Math.ceil(clientsPerRound / table.proxies)));
+    this.truncated = busiest.length < uses.length;
     this.demands = new Map(busiest.map(([id, [demand]]) => [id, demand]));
     const report = Object.fromEntries(busiest.map(([id, use]) => [keyOf(id), use]));
     report[this.receipt] = [1, ++this.sequence, 0, 0];
@@ -93,7 +98,7 @@ export class BudgetExchange {
     }
     for (const id of before) this.update(id, now, (budget) => subtract(budget, unused, unused));
     this.table.proxies = proxies;
-    this.table.heard(now, entries.length >= maxSharedBudgets);
+    this.table.heard(now, this.truncated || entries.length >= maxSharedBudgets);
   }
 
   /** After an outage of the operator, proxies reconnect one by one. The missing ones still use their last share. */
@@ -104,8 +109,9 @@ export class BudgetExchange {
     return this.incompleteSince !== null && now - this.incompleteSince < reconnectMs;
   }
 
-  private candidates(): Set<number> {
+  private candidates(now: number): Set<number> {
     const ids = new Set([...this.table.takeAsked(), ...this.demands.keys(), ...this.active]);
+    if (this.table.proxies === 1 || this.table.isStale(now)) return ids;
     let room = maxSharedBudgets;
     for (const id of this.backlog) {
       if (room-- === 0) break;

@@ -183,7 +183,7 @@ describe.each([1, 2, 3, 4, 5])(
         fleet.connect(index, fleet.leader);
         fleet.run(3, rates);
       }
-      expect(states()).toEqual(['exceeded']);
+      expect(states()).toEqual(['exceeded', 'shared']);
       expect(fleet.worst()).toBeLessThan(0.05);
     });
   },
@@ -195,6 +195,14 @@ describe('a limit over all proxies', () => {
     fleet.warmUp([650, 50, 1]);
     fleet.run(20, [650, 50, 1]);
     expect(fleet.refused).toBe(0);
+  });
+
+  it('is no longer exchanged once it has been removed', () => {
+    const fleet = new Simulation();
+    fleet.warmUp([100, 100, 100]);
+    for (const { limit } of fleet.proxies) limit.dispose();
+    fleet.clock.advance(60_000);
+    expect(fleet.proxy(0).fleet.state('limits')?.ageMs).toBeGreaterThan(55_000);
   });
 
   it('holds with fewer requests per period than proxies', () => {

@@ -93,7 +93,7 @@ export class RateLimit {
     const { perCycle, period, per, maxConcurrent = 0 } = this.settings;
     const { budgets } = this;
     const each = per === undefined ? '' : ` for each ${per}`;
-    const rate = `${perCycle} per ${period / 1000} s${each} ${budgets === null ? 'on each proxy' : 'over all proxies'}`;
+    const rate = `${perCycle} per ${periodText(period)}${each} ${budgets === null ? 'on each proxy' : 'over all proxies'}`;
     const about = { kind: 'limit', subject, degraded: true };
     for (const [at, state, limit] of [
       [word.overRate, 'exceeded', rate],
@@ -106,8 +106,8 @@ export class RateLimit {
     if (budgets === null) return;
     if (budgets.isStale(now)) {
       yield { ...about, state: 'keeping its last share', reason: 'no operator reports what the other proxies use' };
-    } else if (!this.isRecent(word.overRate, now)) {
-      yield { ...about, degraded: false, state: 'not exceeded', reason: `it allows ${rate}` };
+    } else {
+      yield { ...about, degraded: false, state: 'shared', reason: `it allows ${rate}` };
     }
   }
 
@@ -139,6 +139,12 @@ export class RateLimit {
   private secondsSince(at: number, now: number): number {
     return Math.max(0, Math.floor(now / 1000) - Atomics.load(this.state, at + 1));
   }
+}
+
+function periodText(ms: number): string {
+  if (ms % 3_600_000 === 0) return `${ms / 3_600_000} h`;
+  if (ms % 60_000 === 0) return `${ms / 60_000} min`;
+  return ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
 }
 
 function clientMemory(crowd: Int32Array, kit: LimitKit): ClientMemory {

@@ -15,7 +15,13 @@ export interface SharingKit {
 
 export function shareLimits(fleet: Fleet, table: BudgetTable, { now, name }: SharingKit): void {
   const exchange = new BudgetExchange(table, name);
-  fleet.reports('limits', () => (table.hasLimits ? exchange.report(now()) : null));
+  let reporting = false;
+  fleet.reports('limits', () => {
+    // An empty report withdraws the previous one.
+    const withdrawal = reporting ? {} : null;
+    reporting = table.hasLimits;
+    return reporting ? exchange.report(now()) : withdrawal;
+  });
   // Fleet has checked the values against the schema of the topic.
   fleet.listens('limits', ({ values }) => exchange.hear(values as BudgetUses, now()));
   // Until the first result, a new limit is divided equally.
