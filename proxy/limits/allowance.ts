@@ -48,14 +48,20 @@ export function allowanceOf(budget: Readonly<Budget>, situation: Situation): num
   const byClaims = claimed + wholeShareOf(rest, budget, situation);
   if (situation.time - (end - period) >= settleMs) return Math.min(most, byClaims);
   // Early in a period some claims are still missing, so they only keep a growing share out of what others have taken.
-  return Math.min(most, wholeShareOf(limit, budget, situation), claimed > 0 ? byClaims : rest);
+  const share = Math.min(wholeShareOf(limit, budget, situation), claimed > 0 ? byClaims : rest);
+  if (period > settleMs || situation.stale || isOverloaded(budget)) return Math.min(most, share);
+  // The demand of a few requests says little about where the next one arrives, and must not refuse it below the limit.
+  return situation.optimistic ? most : Math.min(most, Math.max(share, Math.ceil(limit / situation.proxies)));
+}
+
+function isOverloaded({ limit, period, demand, demandElsewhere }: Readonly<Budget>): boolean {
+  return demand + demandElsewhere > (limit * 1000) / period + singleRequest;
 }
 
 /** Rounding up spares clients within their limit, but under overload it would add a request per proxy to each period. */
 function wholeShareOf(rest: number, budget: Readonly<Budget>, situation: Situation): number {
-  const { limit, period, demand, demandElsewhere } = budget;
   const share = shareOf(rest, budget, situation);
-  const overloaded = period <= settleMs && demand + demandElsewhere > (limit * 1000) / period + singleRequest;
+  const overloaded = budget.period <= settleMs && isOverloaded(budget);
   return overloaded ? Math.floor(share + situation.dither) : Math.max(Math.ceil(share), Math.min(1, rest));
 }
 

@@ -205,6 +205,18 @@ describe('a limit over all proxies', () => {
     expect(fleet.proxy(0).fleet.state('limits')?.ageMs).toBeGreaterThan(55_000);
   });
 
+  it.each(['', 'a'])(
+    'refuses nothing just below a small limit when requests go round the proxies (client %j)',
+    (client) => {
+      const fleet = new Simulation({ perCycle: 5 });
+      for (let index = 0; index < 200; index++) {
+        fleet.take(index, client);
+        fleet.clock.advance(260);
+      }
+      expect(fleet.refused).toBe(0);
+    },
+  );
+
   it('holds with fewer requests per period than proxies', () => {
     const fleet = new Simulation({ perCycle: 4, period: 100 }, 1, 10);
     const rates = Array.from({ length: 10 }, () => 100);
