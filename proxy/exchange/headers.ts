@@ -107,5 +107,8 @@ export class HeaderList {
 
 /** True when `name`, in any case, is the lower-case name `lower`. */
 export function sameName(name: string, lower: string): boolean {
-  return name.length === lower.length && (name === lower || name.toLowerCase() === lower);
+  const last = name.length - 1;
+  // The last letter tells most names of one length apart, without making a new string.
+  if (name.length !== lower.length || (name.charCodeAt(last) | 0x20) !== (lower.charCodeAt(last) | 0x20)) return false;
+  return name === lower || name.toLowerCase() === lower;
 }

@@ -6,7 +6,7 @@
 // Each limit uses a part of the sets, so a crowd at one leaves room for the others. A place is only reused when its state
 // is as good as new. Clients that find no place share one state.
 
-import { randomInt } from 'node:crypto';
+import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { Meter } from './meter.ts';
 
@@ -78,8 +78,9 @@ export class ClientTable implements Place {
   }
 
   find(client: string, now: number): void {
-    const digest = sha256(this.prefix + client);
-    const place = this.placeOf(digest.readInt32LE(0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
+    // As a string, because allocating a Buffer takes longer than the hash.
+    const digest = hash('sha256', this.prefix + client, 'binary');
+    const place = this.placeOf(wordAt(digest, 0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
     if (place === -1) {
       this.onCrowd();
       this.state = this.crowd;
@@ -91,8 +92,8 @@ export class ClientTable implements Place {
   }
 
   /** First word of a set. */
-  private setAt(digest: Buffer, offset: number): number {
-    const set = (this.firstSet + (digest.readUInt32LE(offset) % setsOfEntry)) % sets;
+  private setAt(digest: string, offset: number): number {
+    const set = (this.firstSet + ((wordAt(digest, offset) >>> 0) % setsOfEntry)) % sets;
     return headWords + set * places * placeWords;
   }
 
@@ -154,6 +155,15 @@ export class ClientTable implements Place {
   private freeFrom(now: number): number {
     return Math.ceil((now + Math.min(this.lifetime.holdMs, maxHoldMs)) / unit) | 0;
   }
+}
+
+function wordAt(bytes: string, at: number): number {
+  return (
+    bytes.charCodeAt(at) |
+    (bytes.charCodeAt(at + 1) << 8) |
+    (bytes.charCodeAt(at + 2) << 16) |
+    (bytes.charCodeAt(at + 3) << 24)
+  );
 }
 
 /** The thread that comes first makes it. */

@@ -26,6 +26,8 @@ export interface FilterFigures {
 
 const batch = 5000;
 const batches = 12;
+/** Requests that are alive at once. With thousands, the collector would copy what in a proxy is long dead. */
+const inFlight = 100;
 const secret = Buffer.from('a shared secret of 32 characters');
 const validator = { kind: 'Validator', jwt: { algorithm: 'HS256', secret: secret.toString('hex') } };
 /** Stands for the servers: it answers before send() has returned. */
@@ -143,8 +145,9 @@ async function measure(
   });
   const pipeline = await preparePipeline(pipelineText({ filters: built }), kit);
   const empty = buildPipeline(pipelineText({}), kit);
-  const run = (through: typeof pipeline): number => {
-    const contexts = Array.from({ length: batch }, (_, i) => {
+  const runFrom = (through: typeof pipeline, first: number): number => {
+    const contexts = Array.from({ length: inFlight }, (_, offset) => {
+      const i = first + offset;
       const [name, value] = field(i);
       // Cut out of a head, so that its hash is not known yet.
       const head = Buffer.from(`GET /orders/${i} HTTP/1.1\r\n${name}: ${value}\r\n`, 'latin1').toString('latin1');
@@ -162,8 +165,13 @@ async function measure(
       if (ctx.answer !== null) ctx.runResponseHooks(ctx.answer);
     }
     const { user, system } = process.cpuUsage(began);
-    if (passed !== batch) throw new Error(`${batch - passed} of ${batch} requests did not pass`);
-    return (user + system) / batch;
+    if (passed !== inFlight) throw new Error(`${inFlight - passed} of ${inFlight} requests did not pass`);
+    return user + system;
+  };
+  const run = (through: typeof pipeline): number => {
+    let micros = 0;
+    for (let first = 0; first < batch; first += inFlight) micros += runFrom(through, first);
+    return micros / batch;
   };
   const least = (through: typeof pipeline): number => Math.min(...Array.from({ length: batches }, () => run(through)));
   return least(pipeline) - least(empty);
