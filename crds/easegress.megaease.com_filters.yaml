@@ -1111,6 +1111,58 @@ spec:
                             description: Shares responses among the users that a filter has authenticated, even without `public`.
                         description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
                         x-kubernetes-preserve-unknown-fields: true
+                      compression:
+                        type: object
+                        properties:
+                          minLength:
+                            type: integer
+                            description: Minimum size in bytes of a response to compress. Responses of unknown size are always compressed.
+                            format: int64
+                          encodings:
+                            maxItems: 3
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                            description: 'Encodings to offer, in order of preference. Default: `zstd`, `br`, `gzip`.'
+                            x-kubernetes-list-type: atomic
+                          contentTypes:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 256
+                              description: A media type or a pattern.
+                            description: 'Content types to compress, such as `application/json`, `text/*` or `*+xml`. Default: text formats.'
+                            x-kubernetes-list-type: atomic
+                          excludedContentTypes:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 256
+                              description: A media type or a pattern.
+                            description: Content types that are never compressed.
+                            x-kubernetes-list-type: atomic
+                          levels:
+                            type: object
+                            properties:
+                              gzip:
+                                type: integer
+                                description: 'Level of gzip. Default: 4.'
+                                format: int32
+                              br:
+                                type: integer
+                                description: 'Level of brotli. Default: 4.'
+                                format: int32
+                              zstd:
+                                type: integer
+                                description: 'Level of zstd. Default: 3.'
+                                format: int32
+                            description: Higher levels make responses smaller and take more CPU.
+                            x-kubernetes-preserve-unknown-fields: true
+                        description: Compresses responses of this pool. It overrides `compression` of the filter.
+                        x-kubernetes-preserve-unknown-fields: true
                       serverMaxBodySize:
                         type: integer
                         description: Maximum response body size in bytes. 0 or absent uses the limit of the filter; a negative value disables the limit.
@@ -1805,6 +1857,58 @@ spec:
                           type: boolean
                           description: Shares responses among the users that a filter has authenticated, even without `public`.
                       description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
+                      x-kubernetes-preserve-unknown-fields: true
+                    compression:
+                      type: object
+                      properties:
+                        minLength:
+                          type: integer
+                          description: Minimum size in bytes of a response to compress. Responses of unknown size are always compressed.
+                          format: int64
+                        encodings:
+                          maxItems: 3
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 1024
+                          description: 'Encodings to offer, in order of preference. Default: `zstd`, `br`, `gzip`.'
+                          x-kubernetes-list-type: atomic
+                        contentTypes:
+                          maxItems: 256
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 256
+                            description: A media type or a pattern.
+                          description: 'Content types to compress, such as `application/json`, `text/*` or `*+xml`. Default: text formats.'
+                          x-kubernetes-list-type: atomic
+                        excludedContentTypes:
+                          maxItems: 256
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 256
+                            description: A media type or a pattern.
+                          description: Content types that are never compressed.
+                          x-kubernetes-list-type: atomic
+                        levels:
+                          type: object
+                          properties:
+                            gzip:
+                              type: integer
+                              description: 'Level of gzip. Default: 4.'
+                              format: int32
+                            br:
+                              type: integer
+                              description: 'Level of brotli. Default: 4.'
+                              format: int32
+                            zstd:
+                              type: integer
+                              description: 'Level of zstd. Default: 3.'
+                              format: int32
+                          description: Higher levels make responses smaller and take more CPU.
+                          x-kubernetes-preserve-unknown-fields: true
+                      description: Compresses responses of this pool. It overrides `compression` of the filter.
                       x-kubernetes-preserve-unknown-fields: true
                     serverMaxBodySize:
                       type: integer

@@ -40,6 +40,9 @@ const pollMs = 200;
 export async function purgeInCluster(client: ApiClient, request: ClusterPurge): Promise<Receipt> {
   const { kind, object, timeout } = request;
   const { spec, status } = await annotate(client, request).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 401) {
+      throw new Error('the cluster does not accept the credentials of the kubeconfig; log in again', { cause: error });
+    }
     if (!(error instanceof ApiError) || (error.status !== 403 && error.status !== 404)) throw error;
     const remedy =
       error.status === 403

@@ -14,7 +14,8 @@ const step = fc.oneof(size, fc.constantFrom('turn', 'turn', 'pause', 'resume'));
 describe.each(['gzip', 'br', 'zstd'] as const)('a body compressed with %s', (coding) => {
   it('decodes to its source, however it is split and paused', async () => {
     const property = fc.asyncProperty(fc.array(step, { maxLength: 16, size: 'max' }), async (steps) => {
-      const body = new CompressedBody(noBody, coding, 1);
+      // The source overwrites each buffer that it gets back.
+      const body = new CompressedBody({ ...noBody, recycle: (data) => data.fill(0) }, coding, 1);
       const sent: Buffer[] = [];
       const received: Buffer[] = [];
       const ended = new Promise((end, error) => body.start({ chunk: (data) => received.push(data), end, error }));
@@ -24,7 +25,7 @@ describe.each(['gzip', 'br', 'zstd'] as const)('a body compressed with %s', (cod
         else {
           const data = text.subarray(index, index + each);
           sent.push(data);
-          body.chunk(data);
+          body.chunk(Buffer.from(data));
         }
       }
       body.end(null);

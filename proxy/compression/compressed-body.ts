@@ -12,6 +12,8 @@ import type { Coding } from './negotiate.ts';
 
 /** Bytes that are compressed at a time, in about a millisecond. Other requests are served between two parts. */
 const partBytes = 128 * 1024;
+const joinedBytes = 80 * 1024;
+const empty = Buffer.alloc(0);
 
 /** Responses that a data thread compresses with brotli or zstd at a time. */
 export const maxEncoderStreams = 32;
@@ -26,6 +28,8 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
   private readonly encoder: Encoder;
   private queue: Buffer[] = [];
   private queued = 0;
+  /** Chunks of the source that the queue or the encoder may still use. */
+  private borrowed: Buffer[] = [];
   private holdsStream = false;
   private scheduled = false;
   private encoding = false;
@@ -73,6 +77,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
   override chunk(data: Buffer): void {
     if (this.over) return;
     this.queue.push(data);
+    if (this.source.recycle !== undefined) this.borrowed.push(data);
     this.count(data.length);
     this.schedule();
     this.applyBackPressure();
@@ -97,6 +102,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
 
   partDone(last: boolean): void {
     this.encoding = false;
+    this.recycleChunks();
     if (last) {
       this.release();
       super.end(validTrailers(this.trailers));
@@ -126,10 +132,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
 
   private encodePart(): void {
     if (!this.canEncode) return;
-    const [first] = this.queue;
-    const all = first?.length === this.queued ? first : Buffer.concat(this.queue);
-    const part = all.subarray(0, partBytes);
-    this.queue = all.length > partBytes ? [all.subarray(partBytes)] : [];
+    const part = this.takePart();
     this.count(-part.length);
     this.encoding = true;
     try {
@@ -137,6 +140,27 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
     } catch (error) {
       this.failed(error);
     }
+  }
+
+  /** Small chunks are joined. A large one is a part of its own, which saves a copy. */
+  private takePart(): Buffer {
+    const { queue } = this;
+    const [first = empty] = queue;
+    if (first.length > partBytes) {
+      queue[0] = first.subarray(partBytes);
+      return first.subarray(0, partBytes);
+    }
+    let bytes = 0;
+    const count = queue.findIndex(({ length }, index) => (bytes += length) > joinedBytes && index > 0);
+    const chunks = queue.splice(0, count === -1 ? queue.length : count);
+    return chunks.length > 1 ? Buffer.concat(chunks) : first;
+  }
+
+  /** Without this, the read buffers of 150 responses of 64 KiB cause a full garbage collection. */
+  private recycleChunks(): void {
+    const { borrowed, queue } = this;
+    // Each entry of the queue is one of the newest chunks, or the rest of one.
+    for (const data of borrowed.splice(0, borrowed.length - queue.length)) this.source.recycle?.(data);
   }
 
   private applyBackPressure(): void {
@@ -156,6 +180,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
     if (this.holdsStream) encoderStreams--;
     this.holdsStream = false;
     this.queue = [];
+    this.borrowed = [];
     this.count(-this.queued);
     this.encoder.close();
   }

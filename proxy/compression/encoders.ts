@@ -24,6 +24,11 @@ export function createEncoder(coding: Coding, level: number, output: EncoderOutp
   return coding === 'gzip' ? new GzipEncoder(level, output) : new StreamEncoder(coding, level, output);
 }
 
+/** Size of the output buffers. Text usually fits into one; zlib's default would allocate 16 KiB for every event of a stream. */
+function chunkSizeFor(part: Buffer): number {
+  return 512 + (part.length >> 2);
+}
+
 /** RFC 1952 2.3: deflate, no flags, no time, unknown system. */
 const gzipHeader = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
 /** How much of the earlier parts the next one can refer to. This is all that an idle stream holds. */
@@ -45,8 +50,14 @@ class GzipEncoder implements Encoder {
 
   encode(part: Buffer, last: boolean): void {
     const { level, history: dictionary } = this;
+    const chunkSize = chunkSizeFor(part);
+    if (last && this.size === 0) {
+      this.output.encoded(zlib.gzipSync(part, { level, chunkSize }));
+      this.output.partDone(true);
+      return;
+    }
     const finishFlush = last ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
-    const blocks = zlib.deflateRawSync(part, { level, dictionary, finishFlush });
+    const blocks = zlib.deflateRawSync(part, { level, dictionary, finishFlush, chunkSize });
     const header = this.size === 0 ? gzipHeader : empty;
     if (part.length > 0) this.checksum = zlib.crc32(part, this.checksum);
     this.size += part.length;
@@ -92,7 +103,8 @@ class StreamEncoder implements Encoder {
   encode(part: Buffer, last: boolean): void {
     const { output, params } = this;
     if (this.stream === null && last) {
-      output.encoded(this.brotli ? zlib.brotliCompressSync(part, { params }) : zlib.zstdCompressSync(part, { params }));
+      const options = { params, chunkSize: chunkSizeFor(part) };
+      output.encoded(this.brotli ? zlib.brotliCompressSync(part, options) : zlib.zstdCompressSync(part, options));
       output.partDone(true);
       return;
     }

@@ -45,6 +45,11 @@ export function compressionSchema(defaults: { readonly encodings: string; readon
     .meta({ description: 'Compresses responses for clients that accept it.' });
 }
 
+export const proxyCompressionSchema = compressionSchema({
+  encodings: '`zstd`, `br`, `gzip`',
+  contentTypes: 'text formats',
+});
+
 export type CompressionSpec = z.infer<ReturnType<typeof compressionSchema>>;
 
 /** What a filter with `compression` counts. */

@@ -25,6 +25,7 @@ export class Compression {
   private readonly includes: (contentType: string) => boolean;
   private readonly excludes: ((contentType: string) => boolean) | null;
   private readonly assumed: string;
+  private last: { readonly header: string; readonly accepted: readonly Coding[] } | null = null;
 
   /** `assumed`: what clients without Accept-Encoding accept. Tools that send none rarely decompress. */
   constructor(spec: CompressionSpec, scope: FilterScope, assumed = '') {
@@ -66,15 +67,19 @@ export class Compression {
 
   private choose(headers: HeaderList, requestHeaders: HeaderList): Coding | undefined {
     const stated = requestHeaders.getAll('accept-encoding');
-    const accepted = negotiate(
-      stated.length === 0 ? this.assumed : stated.join(','),
-      this.spec.encodings ?? allCodings,
-    );
+    const accepted = this.acceptedBy(stated.length === 0 ? this.assumed : stated.join(','));
     // An event stream stays open for hours, and only gzip holds no encoder between events.
     if (isEventStream(headers)) return accepted.includes('gzip') ? 'gzip' : undefined;
     const coding = accepted.find(hasEncoderFor);
     if (coding !== accepted[0]) this.scope.count('encoders_exhausted');
     return coding;
+  }
+
+  /** Most clients send the same header, so the last result is kept. */
+  private acceptedBy(header: string): readonly Coding[] {
+    if (this.last?.header !== header)
+      this.last = { header, accepted: negotiate(header, this.spec.encodings ?? allCodings) };
+    return this.last.accepted;
   }
 }
 

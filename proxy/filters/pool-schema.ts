@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
+import { proxyCompressionSchema } from './compression-schema.ts';
 import { stringMatcherSchema } from './string-matcher-schema.ts';
 import { type HealthCheck, healthCheckSchema } from './health-check-schema.ts';
 import { loadBalanceSchema, outlierDetectionSchema } from './load-balance-schema.ts';
@@ -121,6 +122,9 @@ export const poolSchema = z
       'Status codes that count as failures, with result `failureCode`. Empty means 500 and above.',
     ).default([]),
     memoryCache: memoryCacheSchema.optional(),
+    compression: proxyCompressionSchema
+      .meta({ description: 'Compresses responses of this pool. It overrides `compression` of the filter.' })
+      .optional(),
     serverMaxBodySize: integer(
       'Maximum response body size in bytes. 0 or absent uses the limit of the filter; a negative value disables the limit.',
       -1 * bytes,

@@ -31,7 +31,7 @@ it('purges the proxies of all replicas, for users who may change the Pipeline', 
   await eventually(async () => expect(await served()).toEqual(['one', 'one']));
   version = 'two';
 
-  const kubeconfig = await namespace.limitedKubeconfig(dir);
+  const kubeconfig = await namespace.limitedKubeconfig(dir, server.access.kubeconfig);
   const purge = (...flags: string[]): Promise<string> =>
     runPurge('hello', '-n', namespace.name, '--kubeconfig', kubeconfig, ...flags);
   const reading = { apiGroups: [ownGroup, ''], resources: ['pipelines', 'events'], verbs: ['get', 'list'] };

@@ -30,9 +30,11 @@ beforeAll(async () => {
     levels: { gzip: 9 },
   };
   const web = manifest(
-    server('web', port, [route('/own', 'own'), route('/', 'usual')]),
+    server('web', port, [
+      { pathPrefix: '/own', backendPool: { servers: [{ url: `http://127.0.0.1:${originPort}` }], compression: own } },
+      route('/', 'usual'),
+    ]),
     proxying('usual', originPort, {}, { compression: { minLength: 100 } }),
-    proxying('own', originPort, {}, { compression: own }),
   );
   world = rest.use(await startWorld({ manifests: { 'web.yaml': web } }));
 });

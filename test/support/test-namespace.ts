@@ -79,7 +79,7 @@ export class TestNamespace implements Disposable {
   }
 
   /** A kubeconfig of the ServiceAccount `limited`, which may do nothing but what it is granted. */
-  async limitedKubeconfig(dir: string): Promise<string> {
+  async limitedKubeconfig(dir: string, ofAdmin: string = inject('apiServer').kubeconfig): Promise<string> {
     const accounts = `/api/v1/namespaces/${this.name}/serviceaccounts`;
     await this.client.request({ method: 'POST', path: accounts, body: { metadata: { name: 'limited' } } });
     const answer = await this.client.request({
@@ -88,7 +88,7 @@ export class TestNamespace implements Disposable {
       body: { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: {} },
     });
     const { token } = (answer as { status: { token: string } }).status;
-    const admin = await clusterFromKubeconfig(inject('apiServer').kubeconfig, Date.now);
+    const admin = await clusterFromKubeconfig(ofAdmin, Date.now);
     const file = join(dir, 'limited.kubeconfig');
     await writeFile(file, kubeconfigText(admin.server, (await admin.access()).ca, token), { mode: 0o600 });
     return file;

@@ -15,32 +15,35 @@ import { compileRequestMatcher } from '../request-matcher.ts';
 import { createMirror, type Mirror } from './mirror.ts';
 import { proxySchema } from './schema.ts';
 
+interface ProxyPool extends CompiledPool {
+  readonly compression: Compression | undefined;
+}
+
 export const proxy = defineFilter({
   schema: proxySchema,
   create(spec, scope) {
-    const pools = spec.pools.map(({ filter, failureCodes, memoryCache }, index): CompiledPool => ({
-      upstream: scope.upstream(`pools[${index}]`),
-      takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
-      failureCodes: failuresOf(failureCodes),
-      cache: memoryCache && new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope),
-    }));
-    const forward = new ProxyFilter(new Pools(pools), scope);
-    const compression = spec.compression && new Compression(spec.compression, scope);
-    const mirror = spec.mirrorPool && createMirror(spec.mirrorPool, scope);
-    forward.extras = compression || mirror ? { compression, mirror } : null;
-    return forward;
+    const pools = spec.pools.map(
+      ({ filter, failureCodes, memoryCache, compression = spec.compression }, index): ProxyPool => ({
+        upstream: scope.upstream(`pools[${index}]`),
+        takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
+        failureCodes: failuresOf(failureCodes),
+        cache: memoryCache && new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope),
+        compression: compression && new Compression(compression, scope),
+      }),
+    );
+    return new ProxyFilter(new Pools(pools), spec.mirrorPool && createMirror(spec.mirrorPool, scope), scope);
   },
 });
 
 /** A class, because there are as many as routes: a closure for each would be several times as large. */
 class ProxyFilter implements FilterInstance {
-  /** Null for most filters. */
-  extras: { readonly compression: Compression | undefined; readonly mirror: Mirror | undefined } | null = null;
-  private readonly pools: Pools<CompiledPool>;
+  private readonly pools: Pools<ProxyPool>;
+  private readonly mirror: Mirror | undefined;
   private readonly scope: FilterScope;
 
-  constructor(pools: Pools<CompiledPool>, scope: FilterScope) {
+  constructor(pools: Pools<ProxyPool>, mirror: Mirror | undefined, scope: FilterScope) {
     this.pools = pools;
+    this.mirror = mirror;
     this.scope = scope;
   }
 
@@ -54,8 +57,9 @@ class ProxyFilter implements FilterInstance {
     // There may be a forward proxy in the same pipeline.
     if (request.method === 'CONNECT')
       return failCall(ctx, new ProxyError('MethodNotImplemented', 'a Proxy has no tunnels'));
-    this.extras?.compression?.enable(ctx);
-    this.extras?.mirror?.copy(request, ctx);
-    return new PoolCall(ctx, this.pools.choose(request, ctx), this.scope).begin(request);
+    const pool = this.pools.choose(request, ctx);
+    pool.compression?.enable(ctx);
+    this.mirror?.copy(request, ctx);
+    return new PoolCall(ctx, pool, this.scope).begin(request);
   }
 }

@@ -112,7 +112,7 @@ class MirrorCall implements UpstreamCallbacks {
   head({ status }: ResponseHead, body: Body | null): void {
     const end = (): void => this.finish(this.mirror.pool.failureCodes[status] === 1 ? 'mirror_failed' : 'mirrored');
     if (body === null) end();
-    else body.start({ chunk() {}, end, error: (cause) => this.error(cause) });
+    else body.start({ chunk: (data) => body.recycle?.(data), end, error: (cause) => this.error(cause) });
   }
 
   error(cause: ProxyError): void {

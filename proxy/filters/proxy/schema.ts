@@ -5,7 +5,7 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import { integer, list } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { compressionEvents, compressionSchema } from '../compression-schema.ts';
+import { compressionEvents, proxyCompressionSchema } from '../compression-schema.ts';
 import { cacheEvents, hasCache } from '../memory-cache-schema.ts';
 import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { checkMainPool, checkPool } from '../pool-rules.ts';
@@ -22,7 +22,7 @@ const spec = z.strictObject({
       description: 'Receives a copy of the requests that match its `filter`. Its responses are discarded.',
     })
     .optional(),
-  compression: compressionSchema({ encodings: '`zstd`, `br`, `gzip`', contentTypes: 'text formats' }).optional(),
+  compression: proxyCompressionSchema.optional(),
   mtls: mtlsSchema.optional(),
   maxIdleConns: integer('Maximum idle connections in total.', 0, 1_000_000).default(10_240),
   maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, 1_000_000).default(1024),
@@ -63,7 +63,9 @@ export const proxySchema = defineFilterSchema({
   inactive: inactiveFields(spec),
   events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped', ...cacheEvents],
   counts: (filter) =>
-    filter['compression'] !== undefined || filter['mirrorPool'] !== undefined || hasCache(filter['pools']),
+    [filter, filter['pools']].flat().some(compresses) ||
+    filter['mirrorPool'] !== undefined ||
+    hasCache(filter['pools']),
   pools: (filter) => {
     let candidates = 0;
     const uses = filter.pools.map((pool, index): PoolUse => ({
@@ -126,3 +128,7 @@ export const proxySchema = defineFilterSchema({
     }),
   ],
 });
+
+function compresses(filterOrPool: unknown): boolean {
+  return typeof filterOrPool === 'object' && filterOrPool !== null && 'compression' in filterOrPool;
+}
