@@ -240,7 +240,7 @@ export class ClientExchange implements Body, BodySink {
       this.slabs = [];
       this.recycle = (data) => this.takeBack(data);
     }
-    this.slabs.push(slab);
+    if (this.slabs.push(slab) > maxLentSlabs) this.slabs.shift();
   }
 
   get started(): boolean {
@@ -419,3 +419,6 @@ class TunnelSink implements BodySink {
 const noSlabs: Slab[] = [];
 
 const discard: BodySink = { chunk() {}, end() {}, error() {} };
+
+/** Older buffers are left to the garbage collector. Otherwise a receiver that returns none would retain the whole body. */
+const maxLentSlabs = 16;
