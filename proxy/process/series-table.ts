@@ -23,12 +23,12 @@ export interface SeriesFamily {
 export interface EventFamily {
   readonly events: readonly (string | undefined)[];
   /** Default: `filter`. */
-  readonly of?: keyof typeof eventHelp;
+  readonly of?: keyof typeof eventMetrics;
 }
 
-const eventHelp = {
-  filter: 'Events that filters count; their READMEs say which.',
-  upstream: 'Events of the policies of upstreams, such as retries and changes of circuit breakers.',
+const eventMetrics = {
+  filter: { name: 'easegress_filter_events_total', help: 'Events that filters count; their READMEs say which.' },
+  upstream: { name: 'easegress_upstream_events_total', help: 'Events of upstream policies, such as retries.' },
 } as const;
 
 interface Slot {
@@ -221,9 +221,9 @@ export class SeriesTable {
     return total;
   }
 
-  private collectEvents(of: keyof typeof eventHelp, out: string[]): void {
-    const name = `easegress_${of}_events_total`;
-    familyHead(out, { name, help: eventHelp[of] }, 'counter');
+  private collectEvents(of: keyof typeof eventMetrics, out: string[]): void {
+    const { name } = eventMetrics[of];
+    familyHead(out, eventMetrics[of], 'counter');
     for (const { family, index, labelValue } of this.slots.values()) {
       if (!('events' in family) || (family.of ?? 'filter') !== of) continue;
       const cells = this.sum(index);
