@@ -2595,6 +2595,14 @@ spec:
                               type: string
                               maxLength: 16384
                               description: New query without `?`, with variables.
+                            target:
+                              type: string
+                              maxLength: 16384
+                              description: New path and query as they are sent, with variables.
+                            maxBodySize:
+                              type: integer
+                              description: Refuses a request body with more bytes. It cannot raise the limit of the route.
+                              format: int64
                             method:
                               type: string
                               maxLength: 64
@@ -2709,9 +2717,42 @@ spec:
                           x-kubernetes-preserve-unknown-fields: true
                         description: Actions, in order.
                         x-kubernetes-list-type: atomic
+                      onResponse:
+                        type: boolean
+                        description: Tests the conditions when the response is known. Only for changes of response headers.
                     description: A step.
                     x-kubernetes-preserve-unknown-fields: true
                   description: Steps, in order.
+                  x-kubernetes-list-type: atomic
+                replacements:
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      text:
+                        type: string
+                        maxLength: 4096
+                        description: Text to find, in any case of ASCII letters. It may have variables.
+                      with:
+                        type: string
+                        maxLength: 16384
+                        description: Text to write instead. It may have variables.
+                    description: A replacement.
+                    x-kubernetes-preserve-unknown-fields: true
+                  description: If several texts start at the same place, the first one counts.
+                  x-kubernetes-list-type: atomic
+                once:
+                  type: boolean
+                  description: Replaces only the first occurrence of each text.
+                contentTypes:
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 256
+                    description: A media type or a pattern.
+                  description: Content types to change, such as `text/css`, `text/*` or `*/*`.
                   x-kubernetes-list-type: atomic
                 allow:
                   maxItems: 1000

@@ -35,6 +35,11 @@ export class Flow {
     if (steps.some((step) => step.do.some(({ result }) => result !== undefined))) this.open = null;
   }
 
+  /** Further steps get a new filter, so they see the request headers that earlier ones have set. */
+  separate(): void {
+    this.open = null;
+  }
+
   filter(fields: FilterFields, jumpIf: Jumps = {}): void {
     this.filters.push(fields);
     this.nodes.push({ filter: fields.name, jumpIf });

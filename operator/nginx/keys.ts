@@ -49,6 +49,8 @@ export interface Context {
   readonly options: NginxOptions;
   /** The Ingress has the class of ingress-nginx, so the defaults of that controller apply. */
   readonly isNginxClass: boolean;
+  /** Keys whose values come from another Ingress of the host. */
+  readonly inherited?: readonly string[];
   /** Absent while an Ingress is read without the other objects. */
   readonly lookup?: Lookup;
 }

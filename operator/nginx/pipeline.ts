@@ -13,6 +13,8 @@ import { sharedBy } from './features/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
 import type { Fields, FilterFields, Route } from './route.ts';
+import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase } from './snippets/phases.ts';
+import type { PathLocation } from './snippets/search.ts';
 import { type PlaceVariable, placeVariables } from './variables.ts';
 
 /** What a pipeline depends on besides its route. What the route does not need is left out, so that paths share pipelines. */
@@ -30,34 +32,51 @@ export interface Place {
   /** False for requests to the host that no path matches. */
   readonly matched: boolean;
   /** Fields of pools, by the name of their Proxy filter. A backend that does not exist has none. */
-  readonly pools: { readonly proxy?: Fields; readonly canary?: Fields; readonly 'default-backend'?: Fields };
+  readonly pools: Readonly<Partial<Record<'proxy' | 'canary' | 'default-backend' | `pass-${number}`, Fields>>>;
+  /** For snippets that search a location. */
+  readonly locations?: readonly PathLocation[] | undefined;
   readonly canary?: Readonly<Route> | undefined;
 }
 
 export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   const flow = new Flow();
+  const { snippets } = route;
+  if (snippets !== null) addResponsePhase(flow, snippets);
   const constants = Object.entries(place.variables).map(([name, value]): Action => ({
     set: { name, value: literal(value) },
   }));
   flow.steps('host', [{ do: constants }, ...wwwSteps(route, place)]);
   for (const filter of route.entrance) flow.filter(filter);
   flow.steps('server', route.serverSteps);
+  if (snippets !== null) addServerPhase(flow, snippets);
   if (!place.matched) {
+    if (snippets !== null && snippets.locations.length > 0) {
+      addRules(flow, route, place);
+      addContentPhase(flow, snippets, place.pools);
+    }
     flow.steps('no-path', [{ do: [{ respond: { status: 404, reason: 'no path of the host matches' } }] }]);
-    return flow.fields();
+    return { ...flow.fields(), resilience: (snippets?.locations.length ?? 0) > 0 ? route.resilience : [] };
   }
-  flow.steps('rules', pathSteps(route, place));
+  addRules(flow, route, place);
   for (const filter of route.limits) flow.filter(sharedBy(place.ingress, filter));
   const removals = addAccess(flow, route, place, 'headers');
   flow.steps('headers', [{ do: [...removals, ...route.requestHeaders] }]);
+  if (snippets !== null) addContentPhase(flow, snippets, place.pools);
   for (const filter of route.beforeProxy) flow.filter(filter);
   addBackends(flow, route, place);
   return { ...flow.fields(), resilience: route.resilience };
 }
 
+function addRules(flow: Flow, route: Readonly<Route>, place: Place): void {
+  const last = redirectOrRewrite(route, place);
+  if (route.snippets === null) return flow.steps('rules', [...pathSteps(route, place), ...last]);
+  flow.steps('rules', pathSteps(route, place));
+  addRewritePhase(flow, route.snippets, { locations: place.locations ?? [], last });
+}
+
 function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   const { proxy, canary, 'default-backend': fallback } = place.pools;
-  const hasErrors = route.errorCodes.length > 0;
+  const hasErrors = route.errorCodes.length + route.errorSteps.length > 0;
   const answered = hasErrors && route.interceptsErrors ? 'errors' : 'END';
   const afterAnswer = { '': answered, failureCode: answered };
   if (canary !== undefined && place.canary !== undefined) {
@@ -82,7 +101,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   else flow.filter(main, { ...afterAnswer, internalError: 'error-request' });
   if (hasErrors) {
     flow.catchAll('errors');
-    flow.steps('errors', errorChoice(route, fallback !== undefined), { result0: 'END' });
+    flow.steps('errors', [...route.errorSteps, ...errorChoice(route, fallback !== undefined)], { result0: 'END' });
   }
   if (fallback === undefined) return;
   flow.steps('error-request', errorRequest(route));
@@ -106,7 +125,6 @@ function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Ste
 }
 
 function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
-  const { rewriteTarget, redirect, steps } = route;
   const all: Step[] = [{ do: route.responseHeaders }];
   if (folder !== undefined) {
     const respond = { status: 301, location: '$uri/$is_args$args' };
@@ -119,12 +137,17 @@ function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
       do: [{ set: { name: 'path-matches', value: '1' } }],
     });
   }
-  all.push(...steps);
-  if (redirect !== null) return [...all, { do: [redirect] }];
-  if (pattern === undefined || rewriteTarget === '' || rewriteTarget === pattern) return all;
-  // Unless a step has changed the path, the router has matched it from its start, and an anchor makes matching faster.
-  const moves = [...route.serverSteps, ...steps].some((step) => step.do.some(({ path }) => path !== undefined));
-  return [...all, ...rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${pattern}`, replacement: rewriteTarget })];
+  return [...all, ...route.steps];
+}
+
+function redirectOrRewrite({ rewriteTarget, redirect, snippets }: Readonly<Route>, { pattern }: Place): Step[] {
+  if (redirect !== null) return [{ do: [redirect] }];
+  if (pattern === undefined || rewriteTarget === '' || rewriteTarget === pattern) return [];
+  // Unless a snippet has changed the path, the router has matched it from its start, and an anchor makes matching faster.
+  const moves = [...(snippets?.server ?? []), ...(snippets?.main.script ?? [])].some((step) =>
+    step.do.some(({ path }) => path !== undefined),
+  );
+  return rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${pattern}`, replacement: rewriteTarget });
 }
 
 export interface Needs {

@@ -2,6 +2,7 @@
 // pipeline. The parts are listed in the order in which nginx applies them to a request.
 
 import type { Action, Step } from '#proxy/filters/schemas.ts';
+import type { Snippets } from './snippets/model.ts';
 
 /** Fields as people write them in a Pipeline. */
 export type Fields = Record<string, unknown>;
@@ -59,8 +60,11 @@ export interface Route {
   /** Name of the Service that answers for a backend without endpoints, and for `errorCodes`. */
   defaultBackend: string;
   errorCodes: number[];
+  /** They may replace an error. Not together with `errorCodes`. */
+  errorSteps: Step[];
   /** Also responses of the backend with one of `errorCodes` are replaced. */
   interceptsErrors: boolean;
+  snippets: Snippets | null;
 }
 
 export function emptyRoute(): Route {
@@ -91,6 +95,8 @@ export function emptyRoute(): Route {
     canary: null,
     defaultBackend: '',
     errorCodes: [],
+    errorSteps: [],
+    snippets: null,
     interceptsErrors: true,
   };
 }

@@ -27,7 +27,7 @@ const mostRecent = 1000;
 const longestRecent = 8192;
 
 export function translate(stated: Annotations, context: Context): Translation {
-  const id = JSON.stringify([context.isNginxClass, stated]);
+  const id = JSON.stringify([context.isNginxClass, context.inherited, stated]);
   if (context.lookup !== undefined || id.length > longestRecent) return translateAnew(stated, context);
   const known = recent.get(context.options) ?? new Map<string, Translation>();
   recent.set(context.options, known);

@@ -2,6 +2,7 @@
 
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { bandwidthLimiter } from './bandwidth-limiter/filter.ts';
+import { bodyReplacer } from './body-replacer/filter.ts';
 import { certExtractor } from './cert-extractor/filter.ts';
 import { corsAdaptor } from './cors-adaptor/filter.ts';
 import { custom } from './custom/filter.ts';
@@ -58,6 +59,7 @@ const definitions: readonly FilterDefinition[] = [
   responseBuilder,
   resultBuilder,
   rewriter,
+  bodyReplacer,
   simpleHttpProxy,
   validator,
   webSocketProxy,

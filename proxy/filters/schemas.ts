@@ -3,6 +3,7 @@
 
 import { aiGatewayProxySchema } from './ai-gateway-proxy/schema.ts';
 import { bandwidthLimiterSchema } from './bandwidth-limiter/schema.ts';
+import { bodyReplacerSchema } from './body-replacer/schema.ts';
 import { certExtractorSchema } from './cert-extractor/schema.ts';
 import { connectControlSchema } from './connect-control/schema.ts';
 import { corsAdaptorSchema } from './cors-adaptor/schema.ts';
@@ -79,6 +80,7 @@ const list = [
   responseBuilderSchema,
   resultBuilderSchema,
   rewriterSchema,
+  bodyReplacerSchema,
   simpleHttpProxySchema,
   topicMapperSchema,
   validatorSchema,

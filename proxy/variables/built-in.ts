@@ -8,6 +8,7 @@ import type { Variables } from './variables.ts';
 export type Getter = (variables: Variables) => string;
 
 const args: Getter = ({ request }) => rawQueryOf(request.target).slice(1);
+const protocol: Getter = ({ request: { version = '1.1' } }) => `HTTP/${version === '2' ? '2.0' : version}`;
 const host: Getter = ({ authority }) => authority.replace(/\.?(:\d*)?$/, '').toLowerCase();
 
 /** Each with all of its names. */
@@ -17,12 +18,14 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['escaped_request_uri', ({ target }) => forParameter(target)],
   ['args query_string', args],
   ['is_args', (variables) => (args(variables) === '' ? '' : '?')],
+  ['request', (variables) => `${variables.method} ${variables.target} ${protocol(variables)}`],
+  ['literal_dollar', () => '$'],
   ['request_method', ({ method }) => method],
   ['host server_name', host],
   ['http_host best_http_host', ({ authority }) => authority],
   ['scheme pass_access_scheme', ({ request }) => request.scheme],
   ['https', ({ request }) => (request.scheme === 'https' ? 'on' : '')],
-  ['server_protocol', ({ request: { version = '1.1' } }) => `HTTP/${version === '2' ? '2.0' : version}`],
+  ['server_protocol', protocol],
   ['server_port pass_port pass_server_port', ({ ctx }) => String(ctx.peer.localPort)],
   ['server_addr', ({ ctx }) => ctx.peer.localAddress],
   ['remote_addr binary_remote_addr the_real_ip', ({ ctx }) => ctx.realIp],
@@ -50,6 +53,7 @@ const families: readonly (readonly [prefix: string, getter: (rest: string) => Ge
   ['sent_http_', responseHeader],
   ['upstream_http_', responseHeader],
   ['upstream_cookie_', responseCookie],
+  ['date_in_', (seconds) => () => new Date(Date.now() + Number(seconds) * 1000).toUTCString()],
   ['arg_', (rest) => (variables) => pairValue(args(variables), '&', rest)],
   ['cookie_', (rest) => (variables) => pairValue(joined(variables.request.headers, 'cookie'), ';', rest)],
 ];

@@ -21,6 +21,16 @@ export const forParameter = escaping(/[^\w.~-]/);
 /** A value can never end its header field. */
 export const forHeader = escaping(/[^\t -~\x80-\xff]/);
 
+/** For HTML and XML. */
+export function forMarkup(bytes: string): string {
+  return bytes.replaceAll(/[&<>"']/g, (byte) => `&#${byte.charCodeAt(0)};`);
+}
+
+/** For the inside of a string. */
+export function forJson(bytes: string): string {
+  return JSON.stringify(bytes).slice(1, -1);
+}
+
 function escaping(unsafe: RegExp): (bytes: string) => string {
   const all = new RegExp(unsafe, 'g');
   return (bytes) => (unsafe.test(bytes) ? bytes.replaceAll(all, escapeByte) : bytes);

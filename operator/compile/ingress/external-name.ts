@@ -31,13 +31,19 @@ export function externalTarget(
     return { refused: 'which is not allowed here; use an HTTPServer and a `Proxy` that has this name in `servers`' };
   }
   if (!/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(name)) return { refused: 'which is not a host name' };
-  if (name === 'localhost' || innerNames.some((each) => name.endsWith(each)) || !name.includes('.')) {
+  if (!isOutsideName(name)) {
     return { refused: 'which is inside the cluster; use that Service itself' };
   }
   const known = portNamed(service, port);
   const number = known?.port ?? (typeof port === 'number' ? port : undefined);
   if (number === undefined) return { refused: `but has no port ${port}` };
   return { url: `${schemeOf(known, number)}://${name}:${number}` };
+}
+
+/** `host` is in lower case. */
+export function isOutsideName(host: string): boolean {
+  const name = host.replace(/\.+$/, '');
+  return name.includes('.') && !isAddress(name) && !innerNames.some((each) => name.endsWith(each));
 }
 
 function schemeOf(port: ServiceSpec['ports'][number] | undefined, number: number): 'http' | 'https' | 'h2c' {

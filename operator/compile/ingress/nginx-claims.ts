@@ -2,6 +2,7 @@
 
 import type { Annotations } from '#operator/nginx/keys.ts';
 import type { Route } from '#operator/nginx/route.ts';
+import { reroutes } from '#operator/nginx/snippets/model.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import type { IngressPath } from '#operator/resources/ingress.ts';
 
@@ -14,6 +15,8 @@ export interface ClaimedSetting {
 
 export interface NginxClaim {
   readonly regexp: boolean;
+  /** A snippet may rewrite a path into that of another Ingress. */
+  readonly reroutes: boolean;
   readonly aliases: readonly string[];
   readonly settings: readonly ClaimedSetting[];
 }
@@ -26,6 +29,7 @@ export function nginxClaim(
   const www = wwwCounterpart(route, host);
   return {
     regexp: paths.some(({ path }) => isRegexp(route, path)),
+    reroutes: reroutes(route.snippets),
     aliases: www === null ? route.aliases : [...route.aliases, www],
     settings: route.hostSettings.map(({ keys, protects }) => ({
       key: keys[0],

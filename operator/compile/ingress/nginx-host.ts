@@ -20,6 +20,8 @@ interface ForeignSetting {
 export interface NginxShare {
   readonly regexp: boolean;
   readonly aliases: readonly string[];
+  /** Keys of the paths of other Ingresses, if a snippet of this one may rewrite a path into them. */
+  readonly otherPlaces: readonly string[];
   /** Aliases of this Ingress that are not served. */
   readonly lostAliases: readonly string[];
   /** Annotations that replace those of this Ingress. An empty value removes one. */
@@ -52,6 +54,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     return {
       regexp,
       aliases,
+      otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],
       lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],
       ...settingsFor(claim, age, settings),
       canaries: Object.fromEntries(matched),
@@ -62,6 +65,14 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
 /** Other Ingresses change the pipelines of this one. */
 export function isAffected({ inherited, unreached, canaries }: NginxShare): boolean {
   return unreached.length + Object.keys(inherited).length + Object.keys(canaries).length > 0;
+}
+
+/** Without those that a younger Ingress has lost to this one. */
+function otherPlaces(claims: readonly IngressHostClaim[], age: number): string[] {
+  const own = new Set(claims[age]?.places.map(({ key }) => key));
+  return claims.flatMap(({ places }, other) =>
+    places.map(({ key }) => key).filter((key) => other < age || !own.has(key)),
+  );
 }
 
 const mostAliases = 512;

@@ -51,13 +51,13 @@ function readPattern(path: IngressPath, { route, closed }: Translation): PathRea
   if (!isRegexp(route, path) && specific !== true) return { matches: [plainMatch(path)] };
   const start = certainStart(pattern);
   // A protected path keeps its rank, so that no shorter and more open path gets its requests.
-  const pathLength = closed || restricts(route) ? pattern.length : start.length;
+  const pathLength = closed || route.snippets !== null || restricts(route) ? pattern.length : start.length;
   const problem = `\`path\` is ${quoted(pattern)} and ${why}, so requests below ${quoted(start)} answer 503; write it in RE2 syntax, and give paths that it excludes rules of their own`;
   return { matches: [{ pathRegexp: `(?i)^${quoteRegexp(start)}`, pathLength }], problem };
 }
 
 /** The text with which every match starts. */
-function certainStart(pattern: string): string {
+export function certainStart(pattern: string): string {
   let depth = 0;
   for (const [piece] of pattern.matchAll(/\\.|[()|]/g)) {
     if (piece === '|' && depth <= 0) return '/';

@@ -4,6 +4,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { accessPlace } from '#operator/nginx/access.ts';
 import { needsOf, pipelineOf, type Place } from '#operator/nginx/pipeline.ts';
 import type { Route } from '#operator/nginx/route.ts';
+import { alwaysResponds } from '#operator/nginx/snippets/model.ts';
 import type { PlaceVariable } from '#operator/nginx/variables.ts';
 import { closes, formatPath, isError } from '#operator/resources/finding.ts';
 import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
@@ -16,6 +17,7 @@ import { find } from '../inputs.ts';
 import { anyService, compilePipeline } from '../pipelines.ts';
 import type { CompiledUnit } from '../result.ts';
 import { backendTarget, type Target, withSettings } from './backends.ts';
+import { snippetTarget } from './nginx-snippets.ts';
 
 export interface Canary {
   readonly source: Source;
@@ -23,7 +25,7 @@ export interface Canary {
   readonly route: Readonly<Route>;
 }
 
-export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www'> {
+export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www' | 'locations'> {
   readonly route: Readonly<Route>;
   /** Null for requests that no path matches. */
   readonly backend: IngressBackend | null;
@@ -67,6 +69,7 @@ export class NginxPipelines {
       pattern: needs.groups || route.rewriteTarget !== '' ? wanted.pattern : undefined,
       folder: wanted.folder,
       www: wanted.www,
+      locations: wanted.locations,
       access,
       cookiePath: route.affinity === null ? undefined : wanted.path,
       ingress: route.limits.length > 0 && hasSeveralPaths(this.spec) ? this.source.origin.name : undefined,
@@ -126,11 +129,16 @@ export class NginxPipelines {
     const { read } = this;
     const { origin } = this.source;
     const targets: Targets = [];
+    for (const named of route.snippets?.backends ?? []) {
+      const target = snippetTarget(read, origin, named);
+      if ('refused' in target) this.report(target.refused);
+      else targets.push([named.name, target]);
+    }
     if (backend === null) return targets;
     const main = backendTarget(read, origin, backend, at);
     if (!('refused' in main)) targets.push(['proxy', { ...main, fields: withSettings(main.fields, this.spec) }]);
     // An Ingress that only redirects often names a Service that does not exist.
-    else if (route.redirect === null) this.report(main.refused);
+    else if (route.redirect === null && !alwaysResponds(route.snippets)) this.report(main.refused);
     // The canary reports the faults of its own backend.
     const other = canary === undefined ? null : backendTarget(read, origin, canary.backend, at);
     if (other !== null && !('refused' in other)) targets.push(['canary', other]);

@@ -18,6 +18,7 @@ import type { NginxShare } from './nginx-host.ts';
 import { lookupFor } from './nginx-objects.ts';
 import { lastMatch, type PathReading, plainMatch, readPath } from './nginx-paths.ts';
 import { type Canary, NginxPipelines, type Wanted } from './nginx-pipelines.ts';
+import { mayLeaveRoute, pathLocations } from './nginx-snippets.ts';
 import { ingressOptions } from './options.ts';
 import { ingressOrigin } from './order.ts';
 
@@ -72,12 +73,24 @@ export class NginxRoutes {
         return matches.map((match) => ({ ...openPath, pipeline: null, ...match }));
       }
       const canary = this.canaryOf(share.canaries[key], host, key);
-      const content = contentOf({ ...place, backend: path.backend, at: `${at}.backend`, path: path.path, canary });
+      const locations = pathLocations(route, path, { share, paths });
+      const content = contentOf({
+        ...place,
+        locations,
+        backend: path.backend,
+        at: `${at}.backend`,
+        path: path.path,
+        canary,
+      });
       return matches.map((match) => ({ ...content, ...match, rewriteTarget }));
     });
-    if (fallback)
-      return [...contents, contentOf({ backend: spec.defaultBackend, at: 'spec.defaultBackend', path: '/' })];
-    const answersAll = route.serverSteps.length > 0 || www !== undefined;
+    if (mayLeaveRoute(route, { share, paths })) this.report([rerouteFinding(host)]);
+    if (fallback) {
+      const root = { backend: spec.defaultBackend, path: '/' };
+      const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
+      return [...contents, contentOf({ ...root, at: 'spec.defaultBackend', locations })];
+    }
+    const answersAll = route.serverSteps.length > 0 || route.snippets?.servesHost === true || www !== undefined;
     if (!answersAll || contents.some(({ pathPrefix }) => pathPrefix === '/')) return contents;
     return [...contents, { ...contentOf({ backend: null, at: 'spec', path: '/' }), ...lastMatch }];
   }
@@ -90,7 +103,11 @@ export class NginxRoutes {
     const known = this.translations.get(id);
     if (known !== undefined) return known;
     const stated = { ...own?.stated, ...Object.fromEntries(inherited) };
-    const context = { options: this.read.get(ingressOptions, '').nginx, isNginxClass: own?.isNginxClass ?? false };
+    const context = {
+      options: this.read.get(ingressOptions, '').nginx,
+      isNginxClass: own?.isNginxClass ?? false,
+      inherited: inherited.map(([key]) => key),
+    };
     let made = translate(stated, context);
     if (made.needsObjects)
       made = translate(stated, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
@@ -121,6 +138,11 @@ export class NginxRoutes {
 
 function isNotable({ verdict }: Verdict): boolean {
   return verdict === 'invalid' || verdict === 'differs';
+}
+
+function rerouteFinding(host: string): Finding {
+  const message = `\`rewrite\` in a snippet cannot hand a request to another route of ${host}, and answers 404 instead; redirect there, or use \`break\` in \`configuration-snippet\``;
+  return { code: 'AnnotationDiffers', path: ['metadata', 'annotations'], message };
 }
 
 function shareFindings(host: string, { overruled, unreached, lostAliases }: NginxShare): Finding[] {

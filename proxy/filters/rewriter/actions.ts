@@ -3,8 +3,9 @@
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
+import { declaredOver, LimitedBody, needsCounting } from '#proxy/pipeline/limited-body.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { forHeader, forPath, toBytes } from '#proxy/variables/bytes.ts';
+import { forHeader, forJson, forMarkup, forPath, toBytes } from '#proxy/variables/bytes.ts';
 import { compileText, compileUrl } from '#proxy/variables/text.ts';
 import type { Variables } from '#proxy/variables/variables.ts';
 import { replacement, requestEdit, responseEdit, type ResponseEdit } from './headers.ts';
@@ -15,21 +16,23 @@ import type { Action } from './schema.ts';
 export type Effect = (run: Run) => string | void;
 
 export function compileAction(action: Action): Effect {
-  const { set, path, query, method, requestHeader, responseHeader, replaceInResponseHeader, respond, result } = action;
+  const { set, path, query, method, requestHeader, respond, result } = action;
   if (set !== undefined) return assignment(set.name.toLowerCase(), set.value);
   if (path !== undefined) return newPath(path);
   if (query !== undefined) return newQuery(query);
+  if (action.target !== undefined) return newTarget(action.target);
+  if (action.maxBodySize !== undefined) return bodyLimit(action.maxBodySize);
   if (method !== undefined) {
     return ({ variables }) => {
       variables.request.method = method;
     };
   }
   if (requestHeader !== undefined) {
-    const edit = requestEdit(requestHeader);
-    return (run) => run.editRequest(edit);
+    const header = requestEdit(requestHeader);
+    return (run) => run.editRequest(header);
   }
-  if (responseHeader !== undefined) return onResponse(responseEdit(responseHeader));
-  if (replaceInResponseHeader !== undefined) return onResponse(replacement(replaceInResponseHeader));
+  const edit = compileResponseEdit(action);
+  if (edit !== null) return (run) => run.editResponse(edit);
   if (respond !== undefined) return response(respond);
   if (action.accessLog !== undefined) {
     return ({ variables }) => {
@@ -37,6 +40,11 @@ export function compileAction(action: Action): Effect {
     };
   }
   return action.dropBody === true ? dropBody : () => result;
+}
+
+export function compileResponseEdit({ responseHeader, replaceInResponseHeader }: Action): ResponseEdit | null {
+  if (responseHeader !== undefined) return responseEdit(responseHeader);
+  return replaceInResponseHeader === undefined ? null : replacement(replaceInResponseHeader);
 }
 
 function assignment(name: string, text: string): Effect {
@@ -63,8 +71,21 @@ function newQuery(text: string): Effect {
   };
 }
 
-function onResponse(edit: ResponseEdit): Effect {
-  return (run) => run.editResponse(edit);
+function newTarget(text: string): Effect {
+  const value = compileUrl(text);
+  return ({ variables }) => {
+    const target = value(variables).replaceAll('#', '%23');
+    variables.request.target = target.startsWith('/') ? target : `/${target}`;
+  };
+}
+
+function bodyLimit(bytes: number): Effect {
+  const refuse = response({ status: 413, reason: `the body has more than ${bytes} bytes` });
+  return (run) => {
+    const { request } = run.variables;
+    if (needsCounting(request.body, bytes)) request.body = new LimitedBody(request.body, { bytes });
+    return declaredOver(request.body, bytes) ? refuse(run) : undefined;
+  };
 }
 
 function dropBody({ variables: { request } }: Run): void {
@@ -99,6 +120,6 @@ function completed(location: string, relative: boolean, { request, authority }: 
 }
 
 function escapeFor(contentType: string): (bytes: string) => string {
-  if (/html|xml/i.test(contentType)) return (bytes) => bytes.replaceAll(/[&<>"']/g, (c) => `&#${c.charCodeAt(0)};`);
-  return /json/i.test(contentType) ? (bytes) => JSON.stringify(bytes).slice(1, -1) : (bytes) => bytes;
+  if (/html|xml/i.test(contentType)) return forMarkup;
+  return /json/i.test(contentType) ? forJson : (bytes) => bytes;
 }

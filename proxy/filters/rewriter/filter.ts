@@ -3,7 +3,7 @@
 import { defineFilter, type FilterInstance, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { beginEffort } from '#proxy/primitives/regexp.ts';
 import { variablesOf } from '#proxy/variables/variables.ts';
-import { compileAction, type Effect } from './actions.ts';
+import { compileAction, compileResponseEdit, type Effect } from './actions.ts';
 import { compileCondition, type Test } from './conditions.ts';
 import { Run } from './run.ts';
 import { rewriterSchema, type Step } from './schema.ts';
@@ -62,8 +62,18 @@ function compileStep(step: Step): CompiledStep {
   const text = JSON.stringify(step);
   const known = recent.get(text);
   if (known !== undefined) return known;
-  const compiled = { tests: (step.when ?? []).map(compileCondition), effects: step.do.map(compileAction) };
+  const tests = (step.when ?? []).map(compileCondition);
+  const compiled = step.onResponse === true ? postponed(tests, step) : { tests, effects: step.do.map(compileAction) };
   if (recent.size >= mostRecent) recent.clear();
   recent.set(text, compiled);
   return compiled;
+}
+
+function postponed(tests: readonly Test[], step: Step): CompiledStep {
+  const edits = step.do.flatMap((action) => compileResponseEdit(action) ?? []);
+  const effect: Effect = (run) =>
+    run.editResponse((response, variables) => {
+      if (allHold(tests, run)) for (const edit of edits) edit(response, variables);
+    });
+  return { tests: [], effects: [effect] };
 }

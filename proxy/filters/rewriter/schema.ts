@@ -2,7 +2,16 @@
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { cidrField, flag, list, regexpField, requiredText, statusCode, text } from '#proxy/primitives/fields.ts';
+import {
+  cidrField,
+  flag,
+  integer,
+  list,
+  regexpField,
+  requiredText,
+  statusCode,
+  text,
+} from '#proxy/primitives/fields.ts';
 import { headerName, headerToken } from '../header-schema.ts';
 
 const longestText = 16_384;
@@ -52,6 +61,12 @@ const action = z
       .meta({ description: 'Sets a variable, also for later filters.' }),
     path: requiredText('New path, decoded, with variables. The query is kept.', longestText),
     query: text('New query without `?`, with variables.', longestText),
+    target: requiredText('New path and query as they are sent, with variables.', longestText),
+    maxBodySize: integer(
+      'Refuses a request body with more bytes. It cannot raise the limit of the route.',
+      0,
+      Number.MAX_SAFE_INTEGER,
+    ),
     method: requiredText('New method.', 64).refine((name) => headerToken.test(name), {
       error: 'a method such as `GET`',
     }),
@@ -102,7 +117,15 @@ const step = z
   .strictObject({
     when: list(condition, 64, 'Conditions, all of which must hold.').meta({ protects: true }).optional(),
     do: list(action, 256, 'Actions, in order.'),
+    onResponse: flag(
+      'Tests the conditions when the response is known. Only for changes of response headers.',
+    ).optional(),
   })
+  .refine(
+    (fields) =>
+      fields.onResponse !== true || fields.do.every((one) => one.responseHeader ?? one.replaceInResponseHeader),
+    { error: 'only `responseHeader` and `replaceInResponseHeader` in a step with `onResponse`' },
+  )
   .meta({ description: 'A step.' });
 
 export type Condition = z.infer<typeof condition>;

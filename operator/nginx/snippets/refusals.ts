@@ -1,0 +1,34 @@
+// In nginx a server snippet applies to all Ingresses of its host. Here the others only inherit what it refuses, so it can
+// neither answer nor divert their requests.
+
+import { isBuiltIn } from '#proxy/variables/text.ts';
+import { blockDirectives, harmless, syntaxes, withoutMeaning } from './directives.ts';
+import { allDirectives, type Directive } from './parser.ts';
+
+/** Empty if the snippet refuses nothing. */
+export function refusalsOf(directives: readonly Directive[]): Directive[] {
+  return allDirectives(directives).some(mayRefuse) ? reduced(directives) : [];
+}
+
+export function isInheritable(directive: Directive): boolean {
+  const { name, args } = directive;
+  if (name === 'set') return !isBuiltIn(args[0]?.slice(1).toLowerCase() ?? '');
+  return mayRefuse(directive) || blockDirectives.has(name) || /^(allow|break)$|real_ip/.test(name);
+}
+
+function reduced(directives: readonly Directive[]): Directive[] {
+  return (
+    directives
+      .filter(isInheritable)
+      // A location that answers by itself must not become a way around one that refuses.
+      .filter((one) => one.name !== 'location' || allDirectives([one]).some(mayRefuse))
+      .map((one) => ({ ...one, block: one.block && reduced(one.block) }))
+  );
+}
+
+function mayRefuse({ name, args: [first = ''] }: Directive): boolean {
+  if (name === 'return') return !/^([23]\d\d$|https?:|\$scheme)/.test(first);
+  if (name === 'auth_request' || name === 'auth_basic') return first !== 'off';
+  if (name === 'deny' || name === 'internal' || name === 'more_clear_input_headers') return true;
+  return !syntaxes.has(name) && !harmless.has(name) && !withoutMeaning.has(name);
+}

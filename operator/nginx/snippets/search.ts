@@ -1,0 +1,59 @@
+// nginx's search for a location, as steps: an exact match, else the longest prefix if it has `^~`, else the first regular
+// expression, else the longest prefix. The router has already chosen a path, which competes with the snippet's locations.
+
+import type { Step } from '#proxy/filters/schemas.ts';
+import { hasPrefix, isPath } from './conditions.ts';
+import { assign, guarded, holds, type Location, mainId, state } from './model.ts';
+
+/** A location that ingress-nginx writes for a path of an Ingress. */
+export interface PathLocation extends Pick<Location, 'modifier' | 'path'> {
+  /** It belongs to another Ingress or has another backend. */
+  readonly foreign: boolean;
+}
+
+type Candidate = Omit<Location, 'script'>;
+
+export const foreignId = 'foreign';
+
+export function pathCandidates(paths: readonly PathLocation[]): Candidate[] {
+  return paths
+    .toSorted((a, b) => b.path.length - a.path.length || Number(b.foreign) - Number(a.foreign))
+    .map(({ modifier, path, foreign }) => {
+      const match =
+        modifier === '~'
+          ? { value: '$uri', matches: `(?i)^${path}` }
+          : modifier === '='
+            ? isPath(path)
+            : hasPrefix(path);
+      return {
+        id: foreign ? foreignId : mainId,
+        modifier,
+        path,
+        when: foreign ? [holds('moved', '1'), match] : [match],
+        nested: [],
+      };
+    });
+}
+
+/** They leave the state `location` as it is if nothing matches. */
+export function searchSteps(candidates: readonly Candidate[]): Step[] {
+  if (candidates.length === 0) return [];
+  const of = (...modifiers: string[]): Candidate[] => candidates.filter(({ modifier }) => modifiers.includes(modifier));
+  const prefixes = of('', '^~').toSorted((a, b) => b.path.length - a.path.length);
+  const steps = [...of('='), ...prefixes, ...of('~')].map(({ id, modifier, when }): Step => ({
+    when: [modifier === '~' ? { ...holds('found', 'final'), not: true } : holds('found', ''), ...when],
+    do: [assign('location', id), assign('found', modifier === '' ? 'prefix' : 'final')],
+  }));
+  return [{ do: [assign('found', '')] }, ...steps, ...candidates.flatMap(({ id, nested }) => nestedSearch(id, nested))];
+}
+
+export function nestedSearch(id: string, nested: readonly Location[]): Step[] {
+  return guarded([{ value: state('location'), matches: `^${id}(?:-|$)` }], searchSteps(nested));
+}
+
+export function scriptSteps(locations: readonly Location[]): Step[] {
+  return locations.flatMap(({ id, script, nested }) => [
+    ...guarded([holds('location', id)], script),
+    ...scriptSteps(nested),
+  ]);
+}

@@ -1,0 +1,34 @@
+// Fields of the BodyReplacer filter.
+
+import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { flag, list, requiredText, text } from '#proxy/primitives/fields.ts';
+import { compressionEvents, compressionSchema } from '../compression-schema.ts';
+
+const replacement = z
+  .strictObject({
+    text: requiredText('Text to find, in any case of ASCII letters. It may have variables.', 4096),
+    with: text('Text to write instead. It may have variables.', 16_384),
+  })
+  .meta({ description: 'A replacement.' });
+
+export const bodyReplacerSchema = defineFilterSchema({
+  kind: 'BodyReplacer',
+  description: 'Replaces texts in response bodies while they stream.',
+  spec: z.strictObject({
+    replacements: list(replacement, 256, 'If several texts start at the same place, the first one counts.').min(1),
+    once: flag('Replaces only the first occurrence of each text.').default(false),
+    contentTypes: list(
+      requiredText('A media type or a pattern.', 256),
+      256,
+      'Content types to change, such as `text/css`, `text/*` or `*/*`.',
+    ).default(['text/html']),
+    compression: compressionSchema({ encodings: '`zstd`, `br`, `gzip`', contentTypes: 'text formats' }).optional(),
+  }),
+  results: [],
+  events: ['encoded', ...compressionEvents],
+  status: 'stable',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+});
