@@ -84,6 +84,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/passwords',
       'proxy/pipeline',
       'proxy/template',
+      'proxy/upstream/discard.ts',
       'proxy/upstream/upstream.ts',
       'proxy/variables',
       ...contract,

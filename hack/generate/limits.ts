@@ -17,6 +17,7 @@ import { maxBlock } from '#proxy/listeners/proxy-header.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { maxEffort, maxPatternLength } from '#proxy/primitives/regexp.ts';
 import { defaultEntryBytes } from '#proxy/cache/policy.ts';
+import { verdictBytes } from '#proxy/filters/forward-auth/verdict-cache.ts';
 import { defaultCacheBytes } from '#proxy/runtime/cache.ts';
 import { mostBytes } from '#proxy/process/memory-room.ts';
 import { defaultMaxBody } from '#proxy/requests/request-run.ts';
@@ -277,6 +278,12 @@ function processes(): Row[] {
       `${size(defaultEntryBytes)}, and at most a sixteenth of the cache`,
       '`memoryCache.maxEntryBytes`',
       'the response is forwarded but not stored',
+    ],
+    [
+      'cached verdicts of ForwardAuth filters per data thread',
+      `${size(verdictBytes.admissions)} of admissions, ${size(verdictBytes.refusals)} of refusals`,
+      'none',
+      'verdicts that were not used recently are removed; the filter event `cached` counts hits',
     ],
     [
       'memory for clients per data thread',

@@ -15,7 +15,10 @@ export const authentication: Feature = {
     'auth-secret': works('users with DES or yescrypt hashes cannot log in', { ...protects, names: 'Secret' }),
     'auth-secret-type': works('', protects),
     'auth-realm': works(),
-    'auth-url': works('`$host` as the server means the host of the rule, which cannot be a wildcard', protects),
+    'auth-url': works(
+      '`$host` as the server means the host of the rule, which cannot be a wildcard; as in ingress-nginx, the certificate of the server is not verified',
+      protects,
+    ),
     'auth-method': works('', protects),
     'auth-proxy-set-headers': works('needs `references.configMaps: true` in the chart', {
       ...protects,

@@ -50,7 +50,7 @@ function usableUsers(keys: Keys, lines: readonly string[]): string[] {
   }
   if (unusable.length > 0) {
     const where = `${unusable.length === 1 ? 'line' : 'lines'} ${unusable.slice(0, 8).join(', ')}`;
-    const message = `names a Secret with no supported password hash on ${where}; only the other users can log in until you create one with \`htpasswd -B\``;
+    const message = `the Secret has no supported password hash on ${where}; only the other users can log in until you create one with \`htpasswd -B\``;
     keys.judge('auth-secret', 'differs', message);
   }
   return users;

@@ -9,6 +9,7 @@ import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
 import { isServerUrl, poolSchema } from '../pool-schema.ts';
 
 const longestText = 8192;
+const poolDefaults = poolSchema.parse({});
 
 const cache = z
   .strictObject({
@@ -62,8 +63,8 @@ export const forwardAuthSchema = defineFilterSchema({
   events: ['denied', 'failed', 'cached'],
   spec,
   pools({ url, timeout }) {
-    const servers = [{ url: splitAuthUrl(url)?.origin, keepHost: true }];
-    const pool = poolSchema.parse({ servers, timeout: durationMs(timeout) > 0 ? timeout : '10s' });
+    const servers = [{ url: splitAuthUrl(url)?.origin, keepHost: true, tags: [] }];
+    const pool = { ...poolDefaults, servers, timeout: durationMs(timeout) > 0 ? timeout : '10s' };
     return [{ path: 'url', role: 'main', pool, verifies: true, fromUrl: true }];
   },
   check: ({ mtls }) => checkMtls(mtls),

@@ -21,8 +21,10 @@ interface Entry {
 }
 
 /** Separate, so that a flood of wrong credentials cannot evict sessions. */
-const admissions = new RecentTexts<Entry>(16 * 1024 * 1024);
-const refusals = new RecentTexts<Entry>(2 * 1024 * 1024);
+export const verdictBytes = { admissions: 16 * 1024 * 1024, refusals: 2 * 1024 * 1024 };
+
+const admissions = new RecentTexts<Entry>(verdictBytes.admissions);
+const refusals = new RecentTexts<Entry>(verdictBytes.refusals);
 
 export class VerdictCache {
   private readonly salt = randomUUID();
