@@ -20,6 +20,7 @@ import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { insideOf } from './tenancy/servers.ts';
 import { takePools } from './upstreams.ts';
 import { rejectedByProxies, takeValues, valuesIn } from './values.ts';
+import { forwarderRetry } from './policies.ts';
 
 /** State of a pipeline for objects that refer to it. It does not change with the content of the pipeline. */
 export type PipelineState = 'missing' | 'refused' | 'sound';
@@ -279,8 +280,18 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
     incomplete ||= missing.length + asked.refused.length > 0;
     units.push(...taken.units);
     const { upstreams } = taken;
+    const retry = forwarderRetry(filter, spec.resilience, place);
+    if (retry.warning !== undefined) diagnostics.push(retry.warning);
     const kept = valuesIn(read, filter.schema, taken.spec, values);
-    filters.push({ name: entry.name, kind: filter.kind, spec: taken.spec, upstreams, ...kept, ...asked.content });
+    filters.push({
+      name: entry.name,
+      kind: filter.kind,
+      spec: taken.spec,
+      upstreams,
+      ...kept,
+      ...asked.content,
+      ...retry.content,
+    });
   });
   const flow = compileFlow(spec.flow, results, { object, path: `${path}.flow` });
   diagnostics.push(...flow.diagnostics);

@@ -1,9 +1,12 @@
 // Compiles the resilience policies that a pool names into fields of its upstream unit.
 
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { rateOf, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
+import type { Place } from './references.ts';
 
 type Kind = ResiliencePolicy['kind'];
 type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;
@@ -36,6 +39,21 @@ export function policyNamed<K extends Kind>(
   name: string | undefined,
 ): PolicyOf<K> | undefined {
   return policies.find((policy): policy is PolicyOf<K> => policy.kind === kind && policy.name === name);
+}
+
+/** For a filter without pools. An unknown name is only a warning, because earlier releases accepted it. */
+export function forwarderRetry(
+  { schema, spec }: { readonly schema: FilterSchema; readonly spec: Readonly<Record<string, unknown>> },
+  policies: readonly ResiliencePolicy[],
+  { object, path }: Place,
+): { readonly content?: Pick<UpstreamContent, 'retry'>; readonly warning?: Diagnostic } {
+  const { retryField = '' } = schema;
+  const name = spec[retryField];
+  if (typeof name !== 'string' || name === '') return {};
+  const policy = policyNamed(policies, 'Retry', name);
+  if (policy !== undefined) return { content: { retry: retryOf(policy, []) } };
+  const message = `${name} is not a Retry policy of this pipeline, so it has no effect; add it to \`resilience\` or correct the name`;
+  return { warning: { ...diagnostic('UnknownPolicy', object, `${path}.${retryField}`, message), severity: 'warning' } };
 }
 
 function retryOf(policy: PolicyOf<'Retry'>, codes: number[]): NonNullable<UpstreamContent['retry']> {

@@ -61,6 +61,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly runsModule?: true;
   /** A `sourced` field that may contain Rego source. The operator compiles it, and the filter gets the bundle. */
   readonly regoField?: string;
+  /** A field that names a `Retry` policy of the pipeline, which applies to `scope.forwarder`. */
+  readonly retryField?: string;
   /** What a filter of the kind counts with `scope.count()`, in lower case; 40 at most. */
   readonly events?: readonly string[];
   /** Whether a filter with this spec has anything to count. Others take no counters. The spec has not been validated. */

@@ -191,6 +191,21 @@ const flowNode = z.strictObject({
     .meta({ since: 7, protects: true }),
 });
 
+/** When a failed request is sent again. */
+const upstreamRetry = z.strictObject({
+  /** The first one included. */
+  attempts: z.number().int().min(1),
+  wait: ms,
+  /** The wait is multiplied by it after each attempt. */
+  growth: z.number().min(1),
+  /** Largest random deviation of a wait, as a fraction of it. */
+  jitter: z.number().min(0).max(1),
+  /** Also methods that are not idempotent. */
+  anyMethod: z.literal(true).optional(),
+  /** Answers that count as failures; empty = 500 and above. */
+  codes: z.array(z.number().int()),
+});
+
 const pipelineFilter = z.strictObject({
   name: z.string(),
   kind: z.string(),
@@ -207,6 +222,8 @@ const pipelineFilter = z.strictObject({
   sharedValues: z.record(z.string(), unitName).optional().meta({ since: 5, protects: true }),
   /** Hosts that may be inside the cluster when the filter asks a server by itself. Absent = any. */
   inside: strings.optional().meta({ since: 9, protects: true }),
+  /** For the requests of a forward proxy. */
+  retry: upstreamRetry.optional().meta({ since: 12 }),
 });
 
 export const pipelineContent = z.strictObject({
@@ -257,21 +274,6 @@ const upstreamTls = z.strictObject({
   key: z.string().meta({ secret: true }),
   /** Asked for and expected in the certificate, whatever a server is called; absent = its own name or address. */
   serverName: z.string().optional(),
-});
-
-/** When a failed request is sent again. */
-const upstreamRetry = z.strictObject({
-  /** The first one included. */
-  attempts: z.number().int().min(1),
-  wait: ms,
-  /** The wait is multiplied by it after each attempt. */
-  growth: z.number().min(1),
-  /** Largest random deviation of a wait, as a fraction of it. */
-  jitter: z.number().min(0).max(1),
-  /** Also methods that are not idempotent. */
-  anyMethod: z.literal(true).optional(),
-  /** Answers that count as failures; empty = 500 and above. */
-  codes: z.array(z.number().int()),
 });
 
 /** When no request is sent any more because too many have failed or were slow. Rates in percent, both inclusive. */

@@ -116,8 +116,8 @@ function upstreamsOf(content: FilterContent, { kit, path }: FilterPlace): Upstre
 const specTexts = new SharedTexts();
 
 /** All that a filter is built from but for its upstreams: another text makes another instance. */
-function textOf({ spec, values, sharedValues, inside }: FilterContent): string {
-  const text = inside === undefined ? canonicalJson(spec) : canonicalJson([spec, inside]);
+function textOf({ spec, values, sharedValues, inside, retry }: FilterContent): string {
+  const text = canonicalJson((inside ?? retry) === undefined ? spec : [spec, inside ?? null, retry ?? null]);
   if (values === undefined && sharedValues === undefined) return text;
   // Names of shared values have a digest of their content.
   return `${text} ${sha256Hex(canonicalJson([values ?? {}, sharedValues ?? {}]))}`;

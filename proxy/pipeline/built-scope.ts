@@ -74,7 +74,7 @@ export class BuiltScope implements FilterScope {
   private makeForwarder: ((settings: ForwarderSettings) => Forwarder | undefined) | null;
 
   constructor(
-    { name, kind, inside }: FilterContent,
+    { name, kind, inside, retry }: FilterContent,
     values: FilterValues,
     { unit, kit, upstreams, former, events }: Surroundings,
   ) {
@@ -89,7 +89,8 @@ export class BuiltScope implements FilterScope {
     this.outbound = inside === undefined ? kit.outbound : kit.outbound.within(inside);
     this.fileRoots = kit.fileRoots ?? null;
     this.isShared = kit.isShared ?? false;
-    this.makeForwarder = (settings) => kit.forwarder?.(`forward/${this.id}`, settings, inside !== undefined);
+    this.makeForwarder = (settings) =>
+      kit.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
     this.startTimer = kit.timer;
     this.counters = kit.shared;
     this.warn = kit.warn;

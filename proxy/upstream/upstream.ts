@@ -2,6 +2,7 @@
 // pools of connections, a retry on a dead keep-alive connection and time-outs are inside; a second attempt that the
 // pipeline's policies want is a second send().
 
+import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { Body, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -76,7 +77,7 @@ export interface Forwarder extends Upstream {
   dispose(): void;
 }
 
-export interface ForwarderSettings {
+export interface ForwarderSettings extends Pick<UpstreamContent, 'retry'> {
   readonly title: string;
   /** Milliseconds until a response starts; 0 = any time. */
   readonly timeout: number;

@@ -61,10 +61,10 @@ interface Answer {
 }
 
 /** As clients ask a forward proxy. */
-async function get(url: string, headers: Record<string, string> = {}): Promise<Answer> {
+async function get(url: string, headers: Record<string, string> = {}, proxy = port): Promise<Answer> {
   const sent = ask({
     host: '127.0.0.1',
-    port,
+    port: proxy,
     path: url,
     headers: { Host: new URL(url).host, ...headers },
     agent: false,
@@ -165,5 +165,30 @@ describe('the list of servers', () => {
 
   it.each(['', 'a b', 'a/b', 'http://a.test', 'a.test:0', 'a.test:x', 'u@a.test', '[a]'])('refuses %j', (entry) => {
     expect(simpleHttpProxy.schema.spec.safeParse({ allow: [entry] }).success).toBe(false);
+  });
+});
+
+describe('retryPolicy', () => {
+  it('repeats failed requests, follows edits of the policy, and may be unknown', async () => {
+    let attempts = 0;
+    const failing = await listen(createServer((_, response) => response.writeHead(503).end(String(++attempts))));
+    await using own = await startWorld({ manifests: {}, via: 'in-process', threads: 1 });
+    const ownPort = await reservePort();
+    const counts: string[] = [];
+    for (const [name, maxAttempts] of [
+      ['again', 2],
+      ['again', 3],
+      ['other', 3],
+    ] as const) {
+      const filter = forward([`127.0.0.1:${failing}`], { retryPolicy: 'again' });
+      const resilience = [{ name, kind: 'Retry', maxAttempts, waitDuration: '1ms' }];
+      await own.write(
+        'out.yaml',
+        manifest(server('out', ownPort, [route('/', 'out')]), pipeline('out', [filter as never], { resilience })),
+      );
+      attempts = 0;
+      counts.push((await get(`http://127.0.0.1:${failing}/`, {}, ownPort)).body);
+    }
+    expect(counts).toEqual(['2', '3', '1']);
   });
 });

@@ -30,7 +30,7 @@ const spec = z.strictObject({
     bytes,
   ).default(0),
   timeout: durationField('Timeout until the response starts. 0 or absent disables it.').optional(),
-  retryPolicy: text('Name of a `Retry` policy of the pipeline.').meta({ inactive: true }).optional(),
+  retryPolicy: text('Name of a `Retry` policy of the pipeline. It does not apply to CONNECT.').optional(),
 });
 
 export const simpleHttpProxySchema = defineFilterSchema({
@@ -42,5 +42,6 @@ export const simpleHttpProxySchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: inactiveFields(spec),
+  retryField: 'retryPolicy',
   events: ['refused', ...compressionEvents],
 });

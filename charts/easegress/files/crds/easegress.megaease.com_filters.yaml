@@ -2766,7 +2766,7 @@ spec:
                 retryPolicy:
                   type: string
                   maxLength: 1024
-                  description: Name of a `Retry` policy of the pipeline.
+                  description: Name of a `Retry` policy of the pipeline. It does not apply to CONNECT.
                 jwt:
                   type: object
                   properties:
