@@ -62,7 +62,7 @@ describe('the image', () => {
     const expected = [
       /^\/usr\/bin\/(node|easegress)$/,
       /^\/lib(64)?\/.*\.so\.\d+$/,
-      /^\/usr\/lib\/easegress\/(easegress|cli|chunks\/[\w-]+)\.js$/,
+      /^\/usr\/lib\/easegress\/(easegress|cli|filter|chunks\/[\w-]+)\.js$/,
       /^\/usr\/lib\/easegress\/package\.json$/,
       /^\/usr\/share\/easegress\/(sbom\.spdx\.json|LICENSE|LICENSES\.txt)$/,
       /^\/etc\/(passwd|group|nsswitch\.conf)$/,
