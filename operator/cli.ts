@@ -21,6 +21,8 @@ const usage = `easegress: a service gateway
   easegress status                  show which objects are served, and which proxies are behind
   easegress explain HOST/PATH       show which rule would serve a request, and why
   easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
+  easegress migrate nginx           show which Ingresses of ingress-nginx can move here
+  easegress compare [flags]         show how the answers of an old and a new gateway differ
   easegress new filter NAME         create a folder with a filter of your own and its test
   easegress version                 print the version
   easegress help [command]          list the flags of a command
@@ -37,6 +39,8 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
   explain: explainRequest,
   purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
+  migrate: async (argv) => (await import('./commands/migrate/migrate.ts')).migrateCommand(argv, terminal),
+  compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
   new: async (argv) => (await import('./commands/new-filter.ts')).newCommand(argv, terminal),
   version: showVersion,
   help: showHelp,

@@ -95,7 +95,10 @@ describe('the filter folders, lists, documents and samples', () => {
     for (const { kind, feature } of resourceKinds) expect(shown.has(kind) || feature !== undefined, kind).toBe(true);
     for (const object of objects) {
       const { value, diagnostics } = parseObject(object);
-      expect(diagnostics, object.location).toEqual([]);
+      expect(
+        diagnostics.filter(({ code }) => code !== 'AnnotationsWork'),
+        object.location,
+      ).toEqual([]);
       expect(value, object.location).not.toBeNull();
     }
   });

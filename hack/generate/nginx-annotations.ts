@@ -24,7 +24,7 @@ export function nginxAnnotationsPage(): string {
       protects === true ? 'yes' : '',
       note,
     ]);
-    return [`## ${title}`, table(['Annotation', 'Verdict', 'Protects', 'Note'], rows)];
+    return rows.length === 0 ? [] : [`## ${title}`, table(['Annotation', 'Verdict', 'Protects', 'Note'], rows)];
   });
   const defaults = [...catalogue.keys].flatMap(([key, facts]) => (facts.global === true ? [`\`${key}\``] : []));
   const options = [...catalogue.options].map(([name, value]) => [`\`${name}\``, value === '' ? '' : `\`${value}\``]);

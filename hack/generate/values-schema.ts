@@ -4,6 +4,7 @@
 
 import { load } from 'js-yaml';
 import { z } from 'zod';
+import { configOptions } from '#operator/nginx/config.ts';
 import { fleetPortSchema } from '#operator/resources/fleet-port.ts';
 
 type Json = { [key: string]: unknown };
@@ -64,7 +65,11 @@ const rules: Readonly<Record<string, Json>> = {
   'ingressClass.name': { ...text(`^$|^${names}$`), maxLength: 253 },
   'ingressClass.controllerValue': text('^$|^[^/ ]+/[^ ]+$'),
   'nginxClass.name': { ...text(`^${names}$`), maxLength: 253 },
-  'nginxClass.config': { type: ['object', 'null'], additionalProperties: { type: ['string', 'number', 'boolean'] } },
+  'nginxClass.config': {
+    type: ['object', 'null'],
+    additionalProperties: false,
+    patternProperties: { [`^(${[...configOptions].join('|')})$`]: { type: ['string', 'number', 'boolean'] } },
+  },
   ingressPublicPort: number(0, 65_535),
   defaultCertificate: text('^$|^[^/]+/[^/]+$'),
   watchNamespaces: texts(`^${label}$`),

@@ -3,6 +3,7 @@ import { mostRules } from '#operator/resources/http-server.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { objectsFromYaml, rawObject } from '#test/support/objects.ts';
 import { judge, type JudgeKit } from './judge.ts';
 import type { AdmissionRequest, Verdict } from './review.ts';
@@ -104,12 +105,11 @@ describe('an object of ours', () => {
   });
 
   it('is admitted with warnings about what is legal and suspicious', () => {
-    const proxy = { name: 'p', kind: 'Proxy', maxRedirection: 1, pools: [{ service: { name: 'shop', port: 80 } }] };
+    const proxy = { name: 'p', kind: 'Proxy', pools: [{ service: { name: 'shop', port: 80 } }] };
     const filters = [proxy, { name: 'r', filterRef: { name: 'limit' } }];
     expect(ask({ object: objectOf('Pipeline', { filters }) })).toEqual({
       errors: [],
       warnings: [
-        'spec.filters[0].maxRedirection: `maxRedirection` is not supported yet and has no effect [NotYetActive]',
         'spec.filters[0].pools[0].service.name: Service team/shop does not exist yet; the pipeline answers 503 until it does',
         'spec.filters[1].filterRef.name: Filter team/limit does not exist yet; the pipeline answers 503 until it does',
       ],
@@ -224,6 +224,20 @@ describe('an Ingress', () => {
   ])('%s is none of our business', (_, theirs, more) => {
     const object = objectOf('Ingress', theirs, { annotations: { ...annotations, ...more } });
     expect(ask({ object })).toEqual({ errors: [], warnings: [] });
+  });
+
+  it('of the class of ingress-nginx gets warnings about its faults only, and is never denied', () => {
+    const ingress = { ...ingressOfFiles, nginx: { ...ingressOfFiles.nginx, className: 'theirs' } };
+    const keys = {
+      'nginx.ingress.kubernetes.io/enable-modsecurity': 'true',
+      'nginx.ingress.kubernetes.io/app-root': '/a',
+    };
+    const object = objectOf('Ingress', { ...spec, ingressClassName: 'theirs' }, { annotations: keys });
+    const verdict = ask({ object }, { ...kitOf(known), tellsNames: false, compiler: { portMode: 'files', ingress } });
+    expect(verdict).toEqual({
+      errors: [],
+      warnings: [expect.stringMatching(/^easegress: enable-modsecurity: .*ForeignProtection/)],
+    });
   });
 
   it('is ours by the old annotation as well', () => {

@@ -15,6 +15,7 @@ import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.t
 import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
+import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
 import { aboutReferences } from '#operator/status/conditions.ts';
@@ -24,7 +25,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { missingReferences } from './missing-references.ts';
 import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
 import { sizeFault } from './size.ts';
-import { warningOf } from './warning-text.ts';
+import { aboutNginxClass, warningOf } from './warning-text.ts';
 
 export interface JudgeKit {
   /** By key of the object. */
@@ -61,6 +62,9 @@ export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   if (before !== null && sameMeaning(kind, object, before)) return admitted;
   const read = readObject(request, object);
   const found = findingsOf(read, kit).filter(({ severity }) => severity !== 'info');
+  if (read.object !== null && hasNginxClass(read.object, kit.compiler.ingress?.nginx)) {
+    return { errors: [], warnings: [...found.map(warningOf), ...missing(read.object, kit)].map(aboutNginxClass) };
+  }
   if (kind.kind === 'Ingress') return { errors: [], warnings: [...found.map(warningOf), ...missing(read.object, kit)] };
   const earlier = before === null ? [] : findingsOf(readObject(request, before), kit);
   const errors = newFindings(found.filter(denies), earlier.filter(denies));

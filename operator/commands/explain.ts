@@ -128,7 +128,7 @@ function readPlace(text: string): Place {
   };
 }
 
-function readHeader(text: string): [name: string, value: string] {
+export function readHeader(text: string): [name: string, value: string] {
   const [, name, value] = /^([!#$%&'*+.^_`|~\w-]+):\s*(.*)$/.exec(text) ?? [];
   if (name === undefined || value === undefined) {
     throw new SettingsError(`--header: ${JSON.stringify(text)} is invalid; expected a name and a value such as X-A:1`);
@@ -174,7 +174,7 @@ function textOf(answer: Answer, method: string, now: number): string {
     ['rule', answer.rule === null ? null : `${answer.rule}${answer.path === null ? '' : `, path ${answer.path}`}`],
     ['pipeline', pipeline === null ? null : through.join(' → ')],
     ['filters', pipeline === null ? null : pipeline.flow.join(' → ')],
-    ['asks for', pipeline === null || pipeline.upstreams.length === 0 ? null : answer.target],
+    ['asks for', pipeline === null || pipeline.upstreams.length === 0 ? null : targetText(answer)],
     ...(pipeline?.upstreams ?? []).map((one) => ['upstream', upstreamText(one)] as const),
   ];
   return lines([
@@ -185,6 +185,12 @@ function textOf(answer: Answer, method: string, now: number): string {
     ...listed('others', answer.others),
     ...listed('findings', findingLines(answer.findings)),
   ]);
+}
+
+/** Filters do not run here. An Ingress only has others than its Proxy if annotations have added them. */
+function targetText({ pipeline, target }: Answer): string | null {
+  const filtered = pipeline !== null && pipeline.name.startsWith('pipeline/Ingress/') && pipeline.flow.length > 1;
+  return filtered ? `${target}, unless its annotations rewrite, redirect or refuse the request` : target;
 }
 
 function liveLines({ live, pipeline }: Answer, now: number): string[] {

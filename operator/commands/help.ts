@@ -3,7 +3,9 @@
 import { z } from 'zod';
 import { describeFlags } from '#proxy/process/flags.ts';
 import { commandFields } from './arguments.ts';
+import { compareFields } from './compare/compare.ts';
 import { explainFields } from './explain.ts';
+import { migrateFields } from './migrate/migrate.ts';
 import { purgeSettings } from './purge.ts';
 import { statusFields } from './status.ts';
 
@@ -36,6 +38,16 @@ the cluster that kubectl uses, where you need permission to get and patch the ob
 connected proxy has not confirmed, 2 for incorrect usage.
 
 ${describeFlags(purgeSettings, { first: purgeSelectors })}`,
+  migrate: page(
+    'migrate nginx [-f PATH …]',
+    'Shows which Ingresses of ingress-nginx work here as they are, which differ, and which would be closed. It changes nothing.\nExit code 1 unless all of them can move, or if a global option that protects cannot be carried over.\n',
+    describeFlags(z.strictObject(migrateFields), { first: [places] }),
+  ),
+  compare: page(
+    'compare --old URL --new URL',
+    'Sends the same requests to two gateways and shows per Ingress what differs in status, headers, body and certificate. The\nrequests reach your backends. Certificates are compared, not verified. Exit code 1 if an answer differs.\n',
+    describeFlags(z.strictObject(compareFields), { first: [places, headers] }),
+  ),
   validate: page(
     'validate [-f PATH …]',
     'Lists all problems with the objects and their location. Exit code 1 if there are errors.\n',

@@ -99,7 +99,10 @@ function namespacesIn(flags: readonly string[]): string[] {
   return (flag?.slice('--namespace='.length) ?? '').split(',').filter((name) => name !== '');
 }
 
-async function openClientOrSay({ settings, clusterNamed }: CommandArguments, terminal: Terminal): Promise<ApiClient> {
+export async function openClientOrSay(
+  { settings, clusterNamed }: CommandArguments,
+  terminal: Terminal,
+): Promise<ApiClient> {
   try {
     return await openClient(settings, terminal);
   } catch (error) {

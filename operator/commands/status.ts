@@ -164,6 +164,7 @@ function furtherLines({ kind, namespace, name, conditions, findings, outdated, n
   const title = `${kind} ${namespace}/${name}`;
   const told = conditions.filter(({ message }) => message !== '').map(({ type, message }) => `${type}: ${message}`);
   const more = findings
+    .filter(({ code }) => code !== 'AnnotationsWork' && code !== 'AnnotationWithoutMeaning')
     .map(
       ({ severity, path, message, code }) => [severity, path === '' ? message : `${path}: ${message}`, code] as const,
     )

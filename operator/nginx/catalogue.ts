@@ -11,6 +11,7 @@ import { canaries } from './features/canaries.ts';
 import { clientTls } from './features/client-tls.ts';
 import { cors } from './features/cors.ts';
 import { errorPages } from './features/error-pages.ts';
+import { globalOptions } from './features/global-options.ts';
 import { headers } from './features/headers.ts';
 import { limits } from './features/limits.ts';
 import { observability } from './features/observability.ts';
@@ -26,6 +27,7 @@ export const features: readonly Feature[] = [
   addresses,
   cors,
   headers,
+  globalOptions,
   clientTls,
   authentication,
   limits,

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { flagOf, oneOf, readSettings } from '#proxy/process/flags.ts';
+import { configOptions } from '#operator/nginx/config.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
@@ -54,6 +55,12 @@ export const ingressFields = {
     .string()
     .transform(jsonOf)
     .pipe(z.record(z.string(), z.coerce.string(), 'a JSON object such as {"proxy-body-size":"8m"}'))
+    .superRefine((config, context) => {
+      const others = Object.keys(config).filter((name) => !configOptions.has(name));
+      if (others.length === 0) return;
+      const message = `only options that docs/nginx-annotations.md lists, not ${others.join(', ')}; \`easegress migrate nginx --configmap\` says what replaces them`;
+      context.addIssue({ code: 'custom', message });
+    })
     .prefault('{}')
     .describe('options of the ConfigMap of ingress-nginx for --nginx-class, as a JSON object'),
   defaultCertificate: z

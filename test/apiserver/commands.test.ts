@@ -8,6 +8,7 @@ import { describe, expect, inject, it } from 'vitest';
 import { resourceKinds } from '#operator/resources/index.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
 import { until } from '#test/support/fleet.ts';
+import { applyIngress, applyService } from '#test/support/shop.ts';
 import { TestNamespace } from '#test/support/test-namespace.ts';
 
 const cli = join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
@@ -190,5 +191,20 @@ describe('status', () => {
     const { code, err } = await easegress(['status', '--debug', '127.0.0.1:1']);
     expect(err).toMatch(/^easegress status: http:\/\/127\.0\.0\.1:1\/debug\/\w+ cannot be reached .*--debug-port/);
     expect(code).toBe(1);
+  });
+});
+
+describe('easegress migrate nginx in a cluster', () => {
+  it("finds the controller's ConfigMap, and checks it against the installed gateway", async () => {
+    using namespace = await TestNamespace.create();
+    await applyService(namespace);
+    await applyIngress(namespace, { className: 'nginx' });
+    const metadata = { name: 'edge-controller', labels: { 'app.kubernetes.io/name': 'ingress-nginx' } };
+    await namespace.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'block-cidrs': '10.0.0.0/8' } });
+    const values = await easegress(['migrate', 'nginx', '--configmap', `${namespace.name}/edge-controller`]);
+    expect(values.out).toContain('    block-cidrs: 10.0.0.0/8\n');
+    await using _operator = await deployOperator(namespace, 'moving', ['--nginx-class=nginx']);
+    const { code, out } = await easegress(['migrate', 'nginx', '-n', namespace.name, '--release', 'moving']);
+    expect([code, out]).toEqual([1, expect.stringMatching(/lacks block-cidrs.*\n1 of 1 Ingress can move today\n$/)]);
   });
 });

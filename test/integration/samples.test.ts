@@ -44,7 +44,9 @@ describe('the samples', () => {
       );
     await world.until('all is told', () => unmet().length === 0);
     expect(statuses().length).toBeGreaterThan(names.length);
-    expect(statuses().flatMap(({ diagnostics }) => diagnostics)).toEqual([]);
+    expect(
+      statuses().flatMap(({ diagnostics }) => diagnostics.filter(({ code }) => code !== 'AnnotationsWork')),
+    ).toEqual([]);
     expect([...world.control.store.placeDiagnostics()]).toEqual([]);
   });
 

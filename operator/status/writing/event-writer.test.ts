@@ -3,6 +3,7 @@ import { ApiError } from '#operator/kubernetes/client.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { WriterWorld } from '#test/support/writer-world.ts';
+import { verdictBurst } from './ingress-events.ts';
 
 function ingress(name: string, annotations: Readonly<Record<string, string>>): RawObject {
   const backend = { service: { name: 'shop', port: { number: 80 } } };
@@ -45,6 +46,18 @@ describe('Events', () => {
     world.put(ingress('shop', { ...foreign, 'higress.io/ssl-ciphers': 'x' }));
     await world.settle();
     expect(told(world)).toEqual(['ForeignAnnotation shop', 'ForeignAnnotation shop']);
+  });
+
+  it('ration verdicts that need no action, but not faults or later edits', async () => {
+    const fine = { 'nginx.ingress.kubernetes.io/app-root': '/app' };
+    const many = Array.from({ length: verdictBurst + 100 }, (_, n) => ingress(`a${n}`, fine));
+    const faulty = ingress('z', { 'nginx.ingress.kubernetes.io/enable-modsecurity': 'true' });
+    using world = new WriterWorld([service, ...many, faulty]);
+    await world.settle(60_000);
+    world.ack();
+    world.put(ingress('later', fine));
+    for (let n = 0; n < 1000 && world.writer.events.waiting > 0; n++) await world.settle(100);
+    expect(told(world).slice(verdictBurst)).toEqual(['ForeignProtection z', 'AnnotationsWork later']);
   });
 
   it('have the same name whoever tells them, and are told when they are there already', async () => {

@@ -1,0 +1,102 @@
+// The hosts and paths of Ingresses, to make up requests and to group results. Grouping only approximates the routing of
+// the two gateways: the longest path that matches wins.
+
+import { readIngress } from '#operator/resources/read-ingress.ts';
+import { regexpProblem } from '#operator/nginx/values.ts';
+import { compile } from '#proxy/primitives/regexp.ts';
+import { hasNginxClass } from '#operator/resources/nginx-class.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { Input } from '../read-input.ts';
+
+export interface IngressPlace {
+  /** `namespace/name`. */
+  readonly ingress: string;
+  readonly host: string;
+  readonly path: string;
+  readonly exact: boolean;
+  /** `$proxy_upstream_name` in the log of ingress-nginx. */
+  readonly upstream: string;
+  readonly matches: (path: string) => boolean;
+}
+
+/** Stands for the wildcard of a host, and for paths that no rule names. */
+const madeUp = 'easegress-compare';
+
+export class IngressPaths {
+  private readonly all: readonly IngressPlace[];
+  private readonly byHost: ReadonlyMap<string, readonly IngressPlace[]>;
+  private readonly byUpstream: ReadonlyMap<string, readonly IngressPlace[]>;
+
+  constructor(input: Input | null) {
+    this.all = input === null ? [] : placesOf(input);
+    const ordered = this.all.toSorted((a, b) => b.path.length - a.path.length || Number(b.exact) - Number(a.exact));
+    this.byHost = Map.groupBy(ordered, ({ host }) => host);
+    this.byUpstream = Map.groupBy(ordered, ({ upstream }) => upstream);
+  }
+
+  /** Each path, and one below it, which shows rewrites. */
+  requests(): { host: string; target: string }[] {
+    return this.all.flatMap(({ host, path, exact, matches }) => {
+      const start = exact ? path : exampleOf(path);
+      const below = `${start.replace(/\/$/, '')}/${madeUp}`;
+      return (matches(below) ? [start, below] : [start]).map((target) => ({ host: exampleHost(host), target }));
+    });
+  }
+
+  ingressOf(authority: string, target: string): string | undefined {
+    const host = authority.replace(/:\d+$/, '');
+    const places = this.byHost.get(host) ?? this.byHost.get(host.replace(/^[^.]+/, '*')) ?? this.byHost.get('');
+    return matching(places, target)?.ingress;
+  }
+
+  /** The default log format of ingress-nginx names the backend, but not the host. */
+  hostOf(upstream: string, target: string): string | undefined {
+    const place = matching(this.byUpstream.get(upstream), target);
+    return place === undefined ? undefined : exampleHost(place.host);
+  }
+}
+
+function matching(places: readonly IngressPlace[] | undefined, target: string): IngressPlace | undefined {
+  const [path = ''] = target.split('?', 1);
+  return places?.find(({ matches }) => matches(path));
+}
+
+function placesOf({ objects, judged, compiler }: Input): IngressPlace[] {
+  const options = compiler.ingress?.nginx;
+  return objects
+    .filter((one) => judged.has(keyOf(one)) && hasNginxClass(one, options))
+    .flatMap(({ namespace, name, spec, annotations }) =>
+      (readIngress(spec, annotations, options).value?.rules ?? []).flatMap(({ host, paths }) =>
+        paths.map(({ path, type, backend }) => ({
+          ingress: `${namespace}/${name}`,
+          host,
+          path,
+          exact: type === 'Exact',
+          upstream: backend.kind === 'service' ? `${namespace}-${backend.name}-${backend.port}` : '-',
+          matches: type === 'Exact' ? (asked: string) => asked === path : matcherOf(path),
+        })),
+      ),
+    );
+}
+
+const special = /[\\^$*+?()[\]{}|]/;
+
+function matcherOf(path: string): (asked: string) => boolean {
+  if (special.test(path) && regexpProblem(path) === '') {
+    const pattern = compile(`(?i)^${path}`);
+    return (asked) => pattern.test(asked);
+  }
+  const folder = exampleOf(path).replace(/\/?$/, '/');
+  return (asked) => `${asked}/`.startsWith(folder);
+}
+
+/** For an expression, the text before its first operator, with the first of plain alternatives. */
+function exampleOf(path: string): string {
+  const plain = path.replaceAll(/\((?:\?:)?([\w/-]+)(?:\|[\w/$-]*)*\)\??/g, '$1').replaceAll(/\\([./-])/g, '$1');
+  const [start = ''] = plain.split(special, 1);
+  return (start === plain ? start : start.replace(/\.$/, '')) || '/';
+}
+
+function exampleHost(host: string): string {
+  return host === '' ? `${madeUp}.invalid` : host.replace('*', madeUp);
+}

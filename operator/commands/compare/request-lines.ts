@@ -1,0 +1,65 @@
+// Reads one request from a line of a list or of an access log: that of ingress-nginx or ours, as text or JSON.
+
+export interface LoggedRequest {
+  readonly method: string;
+  readonly target: string;
+  /** `` if the line has none. */
+  readonly host: string;
+  /** `$proxy_upstream_name`, or ``. */
+  readonly upstream: string;
+}
+
+type Parts = Readonly<Partial<Record<keyof LoggedRequest, string | undefined>>>;
+
+const longestLine = 32_768;
+const formats = [
+  // A list: `[METHOD] [https://]host/path`.
+  /^(?:(?<method>[A-Z]+)\s+)?(?:https?:\/\/)?(?<host>\w[\w.:-]*)?(?<target>\/\S*)?$/,
+  // Our text format.
+  / (?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+ \d+\] \[[^\]]*\] \[(?<host>[^\s"]*) "/,
+  // The combined format, and the fields that ingress-nginx appends.
+  /"(?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+"(?: \d+ \d+ "[^"]*" "[^"]*" \d+ [\d.]+ \[(?<upstream>[\w.-]*)\])?/,
+];
+
+/** Null for other lines, such as those of the controller itself. */
+export function readRequestLine(line: string): LoggedRequest | null {
+  if (line === '' || line.length > longestLine) return null;
+  const parts: Parts | undefined = fromJson(line) ?? formats.map((format) => format.exec(line)?.groups).find(Boolean);
+  if (parts === undefined) return null;
+  const { method = 'GET', target = '/', host = '', upstream = '' } = parts;
+  if (!/^[A-Z]+$/.test(method) || !target.startsWith('/') || !/^[\w.:[\]-]*$/.test(host)) return null;
+  // Logs write other bytes as `\xC3`.
+  return {
+    method,
+    target: target.replaceAll(/\\x([\da-f]{2})/gi, '%$1').replace(/#.*/, ''),
+    host: host.toLowerCase(),
+    upstream,
+  };
+}
+
+function fromJson(line: string): Parts | undefined {
+  if (!line.endsWith('}')) return undefined;
+  let fields: ReadonlyMap<string, unknown>;
+  try {
+    // `kubectl logs` may put a prefix before it. Text between braces can only be an object.
+    fields = new Map(Object.entries(JSON.parse(line.slice(line.indexOf('{'))) as object));
+  } catch {
+    return undefined;
+  }
+  const first = (...names: string[]): string | undefined =>
+    names
+      .map((name) => fields.get(name))
+      .filter((value) => typeof value === 'string')
+      .find((value) => value !== '' && value !== '-');
+  const [verb, whole] = first('request')?.split(' ') ?? [];
+  const method = first('http.request.method', 'request_method', 'method') ?? verb;
+  const path = whole ?? first('request_uri', 'url.path', 'path', 'uri');
+  if (path === undefined || method === undefined) return undefined;
+  const query = first('url.query', 'request_query', 'args', 'query_string');
+  return {
+    method,
+    target: query === undefined || path.includes('?') ? path : `${path}?${query}`,
+    host: first('server.address', 'vhost', 'http_host', 'host'),
+    upstream: first('proxy_upstream_name'),
+  };
+}

@@ -1,0 +1,71 @@
+// What would happen to each Ingress of ingress-nginx, from the findings of the real compiler.
+
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import { hasNginxClass } from '#operator/resources/nginx-class.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
+import { judge } from '../judge.ts';
+import type { Input } from '../read-input.ts';
+
+/** From best to worst. `incomplete`: served without one of its annotations. `closed`: some or all paths are not served. */
+export const outcomes = ['works', 'differs', 'incomplete', 'closed'] as const;
+export type Outcome = (typeof outcomes)[number];
+
+export interface Assessment {
+  readonly namespace: string;
+  readonly name: string;
+  readonly location: string;
+  readonly outcome: Outcome;
+  /** Only if it has snippets and they are off. */
+  readonly withSnippets?: Outcome;
+  readonly findings: readonly Omit<Diagnostic, 'object'>[];
+  /** Objects that it names and that are absent. They do not count against it. */
+  readonly absent: readonly string[];
+}
+
+export function canMove(outcome: Outcome): boolean {
+  return outcome === 'works' || outcome === 'differs';
+}
+
+/** ingress-nginx lacks these objects too. */
+const absentInCluster: readonly DiagnosticCode[] = ['ServiceNotFound', 'SecretNotFound', 'SecretPending'];
+const absentInFiles: readonly DiagnosticCode[] = [...absentInCluster, 'ValueNotFound'];
+
+export function assess(input: Input, cluster: boolean, now: () => number): Assessment[] {
+  const { ingress = ingressOfFiles } = input.compiler;
+  const objects = input.objects.filter((one) => input.judged.has(keyOf(one)) && hasNginxClass(one, ingress.nginx));
+  const isAbsent = ({ code }: Diagnostic): boolean => (cluster ? absentInCluster : absentInFiles).includes(code);
+  const findingsWith = (snippets: boolean) => {
+    const compiler = { ...input.compiler, ingress: { ...ingress, nginx: { ...ingress.nginx, snippets } } };
+    return Map.groupBy(judge({ ...input, compiler }, now).findings, ({ object }) => keyOf(object));
+  };
+  const today = findingsWith(ingress.nginx.snippets);
+  const later = !ingress.nginx.snippets && objects.some(hasSnippets) ? findingsWith(true) : null;
+  return objects.map((object) => {
+    const { namespace, name, location } = object;
+    const counted = (all: typeof today) => (all.get(keyOf(object)) ?? []).filter((one) => !isAbsent(one));
+    const absent = (today.get(keyOf(object)) ?? []).filter(isAbsent);
+    return {
+      namespace,
+      name,
+      location,
+      outcome: outcomeOf(counted(today)),
+      ...(later !== null && hasSnippets(object) ? { withSnippets: outcomeOf(counted(later)) } : {}),
+      findings: counted(today).map(({ severity, code, path, message }) => ({ severity, code, path, message })),
+      absent: [
+        ...new Set(absent.map(({ message }) => /(Service|Secret|ConfigMap) [\w./-]+/.exec(message)?.[0] ?? message)),
+      ],
+    };
+  });
+}
+
+function hasSnippets({ annotations }: RawObject): boolean {
+  return Object.keys(annotations).some((name) => name.startsWith(nginxPrefix) && name.endsWith('-snippet'));
+}
+
+function outcomeOf(findings: readonly Diagnostic[]): Outcome {
+  if (findings.some(({ severity }) => severity === 'error')) return 'closed';
+  if (findings.some(({ code }) => code === 'AnnotationNotApplied' || code === 'CanaryNotServed')) return 'incomplete';
+  return findings.some(({ severity }) => severity === 'warning') ? 'differs' : 'works';
+}

@@ -1,0 +1,180 @@
+// Turns the options of the controller's ConfigMap into values of the chart, with a verdict for each option.
+
+import { catalogue } from '#operator/nginx/catalogue.ts';
+import { configOptions, configVerdicts } from '#operator/nginx/config.ts';
+import { differs, meaningless, unsupported, works } from '#operator/nginx/feature.ts';
+import type { Annotations, KeyFacts } from '#operator/nginx/keys.ts';
+import { configMapOptions } from '#operator/nginx/options.ts';
+import type { Fields } from '#operator/nginx/route.ts';
+import { isNetwork, parseFlag, parseList, parseTime, quoted } from '#operator/nginx/values.ts';
+import { unknownCiphers, unknownCurves } from '#proxy/primitives/crypto/key-pair.ts';
+import { otherOption } from './other-options.ts';
+
+export interface OptionVerdict {
+  readonly option: string;
+  readonly verdict: KeyFacts['support'];
+  readonly message: string;
+  /** The option may restrict access, and the values do not reproduce that. */
+  readonly protectionMissing: boolean;
+}
+
+export interface ChartValues {
+  readonly values: Fields;
+  readonly config: Annotations;
+  readonly snippets: boolean;
+  readonly options: readonly OptionVerdict[];
+}
+
+/** The values under construction. `port` and `limits` apply to both ports. */
+type Draft = Readonly<Record<'proxy' | 'port' | 'limits' | 'tls', Fields>> & { readonly data: Annotations };
+type Reader = (value: string, draft: Draft) => KeyFacts;
+
+/** `nginxClass`: further values under that key. */
+export function chartValues(data: Annotations, nginxClass: Fields = {}): ChartValues {
+  const names = Object.keys(data).toSorted();
+  const config = Object.fromEntries(Object.entries(data).filter(([name]) => configOptions.has(name)));
+  const snippets = parseFlag(data['allow-snippet-annotations']?.trim() ?? '') === true;
+  const faults = configVerdicts(config, snippets);
+  const draft: Draft = { data, proxy: {}, port: {}, limits: {}, tls: {} };
+  const factsOf = (name: string, value: string): KeyFacts => {
+    const own = faults.filter(({ key }) => key === name);
+    const fault = own.find(({ closes }) => closes) ?? own[0];
+    if (fault?.verdict === 'differs') return differs(fault.message);
+    if (fault?.closes === true) return unsupported(`all paths answer 503: ${fault.message}`, protects);
+    if (fault !== undefined) return unsupported(fault.message);
+    if (configOptions.has(name)) return carried(name, value);
+    if (value === '') return meaningless('its value is empty');
+    return readers.get(name)?.(value, draft) ?? otherOption(name, value);
+  };
+  const options = names.map((option): OptionVerdict => {
+    const facts = factsOf(option, data[option]?.trim() ?? '');
+    const protectionMissing = facts.support === 'unsupported' && facts.protects === true;
+    return { option, verdict: facts.support, message: facts.note, protectionMissing };
+  });
+  const values = {
+    nginxClass: { enabled: true, ...nginxClass, ...filled({ config }) },
+    ...(snippets ? { nginxSnippets: true } : {}),
+    ...(configMapOptions.some((name) => name in config) ? { references: { configMaps: true } } : {}),
+    ...filled({ proxy: proxyValues(draft) }),
+  };
+  return { values, config, snippets, options };
+}
+
+function carried(name: string, value: string): KeyFacts {
+  const facts = catalogue.keys.get(name);
+  if (facts !== undefined && facts.support !== 'works' && value !== '' && parseFlag(value) !== false) return facts;
+  if (name === 'http-redirect-code' && value !== '308')
+    return differs('it applies to `from-to-www-redirect`; redirects to HTTPS always have status 308');
+  if (name === 'brotli-level' && Number(value) > 6) return differs('the highest level is 6');
+  if (name === 'proxy-buffering' && parseFlag(value) === true) return differs('responses are always streamed');
+  const keep = `; keep a ConfigMap ${value} when you uninstall ingress-nginx, or all paths answer 503`;
+  return works(`\`nginxClass.config\`${configMapOptions.includes(name) ? keep : ''}`);
+}
+
+function proxyValues({ proxy, port, limits, tls }: Draft): Fields {
+  if (Object.keys({ ...port, ...limits, ...tls }).length === 0) return proxy;
+  const ports = [
+    { name: 'http', port: 80, ...port, ...filled({ limits }) },
+    { name: 'https', port: 443, https: true, ...port, ...filled({ limits, tls }) },
+  ];
+  return { ...proxy, ports };
+}
+
+function filled(parts: Readonly<Record<string, Fields>>): Fields {
+  return Object.fromEntries(Object.entries(parts).filter(([, part]) => Object.keys(part).length > 0));
+}
+
+const protects = { protects: true } as const;
+const places = { proxy: 'proxy', port: 'proxy.ports[]', limits: 'proxy.ports[].limits', tls: 'proxy.ports[].tls' };
+
+function set(draft: Draft, part: keyof typeof places, field: string, value: unknown): KeyFacts {
+  draft[part][field] = value;
+  return works(`\`${places[part]}.${field}\``);
+}
+
+function ifOn(then: (draft: Draft) => KeyFacts): Reader {
+  return (value, draft) => {
+    const on = parseFlag(value);
+    if (on === null) return unsupported(`is ${quoted(value)}; expected \`"true"\` or \`"false"\``);
+    return on ? then(draft) : works('needs no value');
+  };
+}
+
+function inSeconds(then: (seconds: number, draft: Draft) => KeyFacts): Reader {
+  return (value, draft) => {
+    const ms = parseTime(value);
+    if (ms === null || ms > 86_400_000) return unsupported(`is ${quoted(value)}; expected at most 86400 seconds`);
+    return then(Math.ceil(ms / 1000), draft);
+  };
+}
+
+function peers(field: string): Reader {
+  return ifOn((draft) => {
+    const stated = parseList(draft.data['proxy-real-ip-cidr'] ?? '');
+    if (!stated.every(isNetwork))
+      return unsupported('`proxy-real-ip-cidr` is not a list of networks; correct it', protects);
+    const { note } = set(draft, 'proxy', field, stated.length === 0 ? ['0.0.0.0/0'] : stated);
+    const open = '; as in ingress-nginx, every peer may name the client, so narrow it to your load balancer';
+    return works(stated.length === 0 ? note + open : note);
+  });
+}
+
+function readProtocols(value: string, draft: Draft): KeyFacts {
+  const stated = value.split(/\s+/);
+  const [lowest, other] = ['TLSv1.2', 'TLSv1.3'].filter((version) => stated.includes(version));
+  const facts =
+    lowest === undefined || other !== undefined
+      ? works('needs no value')
+      : set(draft, 'tls', lowest === 'TLSv1.3' ? 'minVersion' : 'maxVersion', lowest);
+  return stated.every((version) => /^TLSv1\.[23]$/.test(version)) ? facts : differs('clients need TLS 1.2 or newer');
+}
+
+/** OpenSSL's lists may have expressions such as `HIGH:!aNULL`; the chart only takes names. */
+function namesOf(field: string, unknownOf: (names: readonly string[]) => readonly string[], most: number): Reader {
+  return (value, draft) => {
+    if (value === 'auto') return works('needs no value');
+    const names = value.split(/[\s:,]+/).filter((name) => name !== '');
+    const unknown = unknownOf(names);
+    const known = names.filter((name) => !unknown.includes(name));
+    // Leaving out a name only narrows the list; leaving out an exclusion could widen it.
+    if (known.length > 0 && known.length <= most && unknown.every((name) => /^\w+(-\w+)+$/.test(name))) {
+      const facts = set(draft, 'tls', field, known);
+      return unknown.length === 0 ? facts : differs(`${facts.note}, without ${unknown.join(', ')}`);
+    }
+    return unsupported(
+      `the defaults apply; to restrict them, list up to ${most} names in \`${places.tls}.${field}\``,
+      protects,
+    );
+  };
+}
+
+const logLevels = new Map([
+  ['debug', 'debug'],
+  ['info', 'info'],
+  ['notice', 'info'],
+  ['warn', 'warn'],
+]);
+const noAccessLog = ifOn((draft) => set(draft, 'proxy', 'accessLog', 'off'));
+
+const readers: ReadonlyMap<string, Reader> = new Map(
+  Object.entries<Reader>({
+    'allow-snippet-annotations': ifOn(() => works('`nginxSnippets`')),
+    'use-forwarded-headers': peers('trustedPeers'),
+    'enable-real-ip': peers('trustedPeers'),
+    'use-proxy-protocol': peers('proxyProtocolFrom'),
+    'proxy-real-ip-cidr': () =>
+      works('the networks for `use-forwarded-headers`, `enable-real-ip` and `use-proxy-protocol`'),
+    'ssl-protocols': readProtocols,
+    'ssl-ciphers': namesOf('ciphers', unknownCiphers, 32),
+    'ssl-ecdh-curve': namesOf('curves', unknownCurves, 16),
+    'keep-alive': inSeconds((seconds, draft) =>
+      seconds === 0 ? set(draft, 'port', 'keepAlive', false) : set(draft, 'port', 'keepAliveTimeout', `${seconds}s`),
+    ),
+    'client-header-timeout': inSeconds((seconds, draft) => set(draft, 'limits', 'headerTimeout', `${seconds || 1}s`)),
+    'client-body-timeout': inSeconds((seconds, draft) => set(draft, 'limits', 'bodyTimeout', `${seconds || 1}s`)),
+    'worker-shutdown-timeout': inSeconds((seconds, draft) => set(draft, 'proxy', 'deadlineSeconds', seconds)),
+    'disable-access-log': noAccessLog,
+    'disable-http-access-log': noAccessLog,
+    'error-log-level': (value, draft) => set(draft, 'proxy', 'logLevel', logLevels.get(value) ?? 'error'),
+  }),
+);

@@ -1,0 +1,82 @@
+// Finds the ConfigMap of the ingress-nginx controller, in files or in the cluster.
+
+import { z } from 'zod';
+import { troubleOf } from '#operator/kubernetes/trouble.ts';
+import type { Annotations } from '#operator/nginx/keys.ts';
+import type { CommandArguments } from '../arguments.ts';
+import { readPlaces } from '../read-files.ts';
+import { openClientOrSay } from '../read-input.ts';
+import type { Terminal } from '../terminal.ts';
+
+export type ControllerConfig = { readonly title: string; readonly data: Annotations } | { readonly problem: string };
+
+const texts = z
+  .record(
+    z.string(),
+    z.coerce
+      .string()
+      .nullable()
+      .transform((text) => text ?? ''),
+  )
+  .nullish();
+const configMap = z.object({
+  metadata: z.object({ namespace: z.string(), name: z.string(), labels: texts }),
+  data: texts,
+});
+type ConfigMap = z.infer<typeof configMap>;
+
+const nameLabel = 'app.kubernetes.io/name';
+const chartNames = ['ingress-nginx', 'rke2-ingress-nginx'];
+
+/** `wanted`: `namespace/name`; `` for the one that looks like the controller's; `true` also takes the only one in files. */
+export async function findControllerConfig(
+  asked: CommandArguments,
+  terminal: Terminal,
+  wanted: string,
+): Promise<ControllerConfig> {
+  const named = wanted.includes('/');
+  const all = asked.cluster ? await inCluster(asked, terminal, named ? wanted : '') : await inFiles(asked, terminal);
+  if (typeof all === 'string') return { problem: `the ConfigMap of ingress-nginx cannot be read: ${all}` };
+  const isOnly = wanted === 'true' && !asked.cluster && all.length === 1;
+  const found = all.filter((one) => (named ? titleOf(one) === wanted : isOnly || isOfController(one)));
+  const [one, another] = found;
+  if (one === undefined) return { problem: `no ConfigMap ${named ? wanted : 'of ingress-nginx'} was found` };
+  if (another !== undefined)
+    return { problem: `ingress-nginx has several ConfigMaps (${found.map(titleOf).join(', ')})` };
+  return { title: titleOf(one), data: one.data ?? {} };
+}
+
+function titleOf({ metadata }: ConfigMap): string {
+  return `${metadata.namespace}/${metadata.name}`;
+}
+
+/** The chart gives the same labels to its ConfigMaps for headers and for TCP services. */
+function isOfController({ metadata: { name, labels } }: ConfigMap): boolean {
+  if (/(ingress-nginx-controller|^nginx-configuration)$/.test(name)) return true;
+  return chartNames.includes(labels?.[nameLabel] ?? '') && name.endsWith('-controller');
+}
+
+/** A text says why they cannot be read. */
+async function inFiles({ files }: CommandArguments, terminal: Terminal): Promise<ConfigMap[] | string> {
+  const events = await readPlaces(files, terminal);
+  const found = events.flatMap((event) => {
+    if (event.type !== 'upsert' || event.object.kind !== 'ConfigMap') return [];
+    return configMap.safeParse({ metadata: event.object, data: event.object.spec['data'] }).data ?? [];
+  });
+  const faults = events.flatMap((event) => (event.type === 'diagnostics' ? event.diagnostics : []));
+  return found.length > 0 ? found : (faults.find(({ severity }) => severity === 'error')?.message ?? []);
+}
+
+async function inCluster(asked: CommandArguments, terminal: Terminal, title: string): Promise<ConfigMap[] | string> {
+  using client = await openClientOrSay(asked, terminal);
+  const [namespace = '', name] = title.split('/');
+  try {
+    if (name !== undefined)
+      return [configMap.parse(await client.request({ path: `/api/v1/namespaces/${namespace}/configmaps/${name}` }))];
+    const query = { labelSelector: `${nameLabel} in (${chartNames.join(',')})` };
+    return z.object({ items: z.array(configMap) }).parse(await client.request({ path: '/api/v1/configmaps', query }))
+      .items;
+  } catch (error) {
+    return troubleOf(error).message;
+  }
+}

@@ -1,0 +1,145 @@
+import { load } from 'js-yaml';
+import { describe, expect, it } from 'vitest';
+import { manifest } from '#test/support/manifests.ts';
+import { nginxIngress } from '#test/support/nginx-world.ts';
+import { runCommand } from '#test/support/run-command.ts';
+import { validate } from '../validate.ts';
+import { migrateCommand } from './migrate.ts';
+
+const migrate = (stdin: string, ...flags: string[]) =>
+  runCommand(migrateCommand, ['nginx', ...flags, '-f', '-'], stdin);
+const configMap = (data: object, name = 'ingress-nginx-controller') => ({
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { name },
+  data,
+});
+const plain = nginxIngress('plain', { 'proxy-body-size': '8m' });
+
+describe('easegress migrate nginx', () => {
+  const items = [
+    plain,
+    nginxIngress('basic', { 'auth-type': 'basic', 'auth-secret': 'users' }, { spec: { ingressClassName: null } }),
+    nginxIngress('retries', { 'proxy-next-upstream-timeout': '5' }),
+    nginxIngress('traced', { 'enable-opentelemetry': 'true' }),
+    nginxIngress('firewall', { 'enable-modsecurity': 'true' }),
+    nginxIngress('snippet', { 'configuration-snippet': 'deny all;' }),
+    nginxIngress('inner', {}, { spec: { ingressClassName: 'inner' } }),
+    { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'app' } },
+  ];
+
+  it('sorts the Ingresses of a chart whose Services and Secrets are absent', async () => {
+    const { code, out, err } = await migrate(manifest(...items));
+    expect([code, err]).toEqual([1, '']);
+    expect(out.split('\n').filter((line) => /^(W| {2}\S)/.test(line))).toEqual([
+      'Work as they are (2)',
+      '  default/basic',
+      '  default/plain',
+      'Work differently (1)',
+      '  default/retries',
+      'Would be served without some annotations (1)',
+      '  default/traced',
+      'Would be closed, in whole or in part (2)',
+      '  default/firewall',
+      '  default/snippet (with snippets on: works)',
+    ]);
+    expect(out).toContain('    enable-modsecurity: restricts access');
+    expect(out).toContain('1 more can move with `nginxSnippets: true`');
+    expect(out).toContain('not counted: 1 of class inner');
+    expect(out).toMatch(
+      /assumed to exist: Secret default\/users, Service default\/app\n.*\n3 of 6 Ingresses can move today\n$/,
+    );
+  });
+
+  it('reads a list of kubectl, takes flags without values, and prints JSON', async () => {
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+    const { out } = await migrate(list, '--nginx-class', '--nginx-snippets', '-o', 'json');
+    expect(JSON.parse(out)).toMatchObject({ total: 6, movable: 4 });
+  });
+
+  it('only succeeds if there are Ingresses, all input is readable, and no global protection is lost', async () => {
+    const codeOf = async (text: string) => (await migrate(text)).code;
+    expect(await codeOf(manifest(plain, configMap({ hsts: 'false' })))).toBe(0);
+    expect(await codeOf(manifest(configMap({})))).toBe(1);
+    expect(await codeOf(`${manifest(plain)}\n---\n[`)).toBe(1);
+    expect(await codeOf(manifest(plain, configMap({ 'http-snippet': 'deny all;' })))).toBe(1);
+    expect((await migrate(manifest(plain, configMap({ 'enable-modsecurity': 'true' })))).out).toContain('0 of 1 ');
+  });
+
+  it('names global options that the gateway has not been given', async () => {
+    const { code, out } = await migrate(
+      manifest(plain, configMap({ 'block-cidrs': '10.0.0.0/8' })),
+      '--nginx-config={}',
+    );
+    expect([code, out]).toEqual([1, expect.stringContaining('`nginxClass.config` lacks block-cidrs')]);
+  });
+});
+
+describe('easegress migrate nginx --configmap', () => {
+  it('prints values, and a verdict for every option', async () => {
+    const config = { 'proxy-body-size': '8m', 'add-headers': 'edge/headers' };
+    const data = {
+      ...config,
+      'allow-snippet-annotations': 'true',
+      'use-proxy-protocol': 'true',
+      'use-forwarded-headers': 'false',
+      'proxy-real-ip-cidr': '10.0.0.0/8, fd00::/8',
+      'ssl-protocols': 'TLSv1.3',
+      'keep-alive': 620,
+      'worker-processes': '4',
+      'use-gizp': 'true',
+    };
+    const { code, out, err } = await migrate(manifest(configMap({ ...data, 'a\nb: c': 'd' }, 'any')), '--configmap');
+    expect(load(out)).toEqual({
+      nginxClass: { enabled: true, config },
+      nginxSnippets: true,
+      references: { configMaps: true },
+      proxy: {
+        proxyProtocolFrom: ['10.0.0.0/8', 'fd00::/8'],
+        ports: [
+          { name: 'http', port: 80, keepAliveTimeout: '620s' },
+          { name: 'https', port: 443, https: true, keepAliveTimeout: '620s', tls: { minVersion: 'TLSv1.3' } },
+        ],
+      },
+    });
+    for (const option of Object.keys(data)) expect(out).toContain(`#   ${option}: `);
+    expect([code, err]).toEqual([0, expect.stringContaining('the nearest is `use-gzip`')]);
+  });
+
+  it('leaves out cipher suites that do not exist here', async () => {
+    const { code, out } = await migrate(
+      manifest(configMap({ 'ssl-ciphers': 'ECDHE-RSA-AES128-GCM-SHA256:RC4-MD5' })),
+      '--configmap',
+    );
+    expect([code, out]).toEqual([
+      0,
+      expect.stringMatching(/without RC4-MD5.*ciphers:\s+- ECDHE-RSA-AES128-GCM-SHA256\n$/s),
+    ]);
+  });
+
+  it.each([
+    ['http-snippet', 'deny all;'],
+    ['server-snippet', 'access_by_lua_file a.lua;'],
+    ['location-snippet', 'access_by_lua_file a.lua;'],
+    ['forwarded-for-header', 'CF-Connecting-IP'],
+    ['ssl-ciphers', 'HIGH:!AES128'],
+    ['block-user-agents', '~^(?!Mozilla)'],
+    ['whitelist-source-range', 'office'],
+  ])('fails for %s: %s', async (option, value) => {
+    const { code, err } = await migrate(manifest(configMap({ [option]: value })), '--configmap');
+    expect([code, err]).toEqual([1, expect.stringContaining(`error: PROTECTION NOT CARRIED OVER: ${option}: `)]);
+  });
+});
+
+describe('easegress validate with --nginx-class', () => {
+  it('shows verdicts without counting them as warnings', async () => {
+    const { out } = await runCommand(validate, ['-f', '-', '--nginx-class'], manifest(plain));
+    expect(out).toMatch(/proxy-body-size works.* 0 warnings/s);
+    expect(out).not.toContain('not served here');
+  });
+
+  it('refuses options that would have no effect', async () => {
+    const flags = ['-f', '-', '--nginx-config={"hsts":false,"block-cidr":"10.0.0.0/8"}'];
+    await expect(runCommand(validate, flags)).rejects.toThrow(', not block-cidr;');
+  });
+});

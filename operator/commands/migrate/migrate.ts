@@ -1,0 +1,104 @@
+// `easegress migrate nginx`: what would happen to each Ingress of ingress-nginx, and with --configmap the chart values for
+// its global options. It only reads.
+
+import { z } from 'zod';
+import { hasNginxClass, statedClass } from '#operator/resources/nginx-class.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { SettingsError } from '#proxy/process/flags.ts';
+import { type CommandArguments, commandFields, readArguments } from '../arguments.ts';
+import { lines, printed, tellUnread } from '../print.ts';
+import type { Input } from '../read-input.ts';
+import type { Terminal } from '../terminal.ts';
+import { assess, type Assessment, canMove } from './assess.ts';
+import { type ChartValues, chartValues } from './chart-values.ts';
+import { type ControllerConfig, findControllerConfig } from './controller-config.ts';
+import { readNginxInput } from './nginx-input.ts';
+import { ingressReport, optionLine, valuesFile } from './report.ts';
+
+export const migrateFields = {
+  configmap: z
+    .string()
+    .regex(/^(true|[a-z\d-]+\/[a-z\d][a-z\d.-]*)?$/, 'namespace/name, or no value; use -f for a file')
+    .default('')
+    .describe("print chart values for the controller's ConfigMap; takes namespace/name if it is not found"),
+  ...commandFields,
+  nginxClass: commandFields.nginxClass.describe('class of the Ingresses to check; default: nginx'),
+};
+
+export async function migrateCommand(argv: readonly string[], given: Terminal): Promise<number> {
+  const [from, ...rest] = argv;
+  if (from !== 'nginx') throw new SettingsError('name the controller to move from: `easegress migrate nginx`');
+  let stdin: Promise<Buffer> | undefined;
+  const terminal = { ...given, stdin: () => (stdin ??= given.stdin()) };
+  const asked = readArguments(migrateFields, rest, terminal);
+  const found = await findControllerConfig(asked, terminal, asked.settings.configmap);
+  return asked.settings.configmap === '' ? printIngresses(found, asked, terminal) : printValues(found, asked, terminal);
+}
+
+function printValues(found: ControllerConfig, { settings }: CommandArguments, terminal: Terminal): number {
+  if ('problem' in found)
+    throw new Error(`${found.problem}; name it with --configmap NAMESPACE/NAME, or its file with -f`);
+  const { nginxClass: name, nginxClassless: classless, output } = settings;
+  const chart = chartValues(found.data, { ...(name === '' ? {} : { name }), ...(classless ? { classless } : {}) });
+  const { values, options } = chart;
+  terminal.out(printed(output, { configMap: found.title, values, options }, () => valuesFile(found.title, chart)));
+  // Standard output usually goes to a file.
+  const lost = options.filter(({ verdict }) => verdict === 'unsupported');
+  terminal.err(lines(lost.map((one) => `${one.protectionMissing ? 'error' : 'warning'}: ${optionLine(one)}`)));
+  return lost.some(({ protectionMissing }) => protectionMissing) ? 1 : 0;
+}
+
+async function printIngresses(found: ControllerConfig, asked: CommandArguments, terminal: Terminal): Promise<number> {
+  const chart = chartValues('data' in found ? found.data : {});
+  const assumed = [
+    `--nginx-config=${JSON.stringify(chart.config)}`,
+    ...(chart.snippets ? ['--nginx-snippets=true'] : []),
+  ];
+  const input = await readNginxInput(asked, terminal, assumed);
+  const unread = tellUnread(input, terminal);
+  if (unread > 0 && input.judged.size === 0) return 1;
+  const ingresses = assess(input, asked.cluster, terminal.now);
+  const errors = configErrors(chart, input);
+  const notes = [
+    ...otherClasses(input),
+    ...absentObjects(ingresses, asked.cluster),
+    'problem' in found
+      ? `global options were not checked, because ${found.problem}; check them with --configmap`
+      : `ConfigMap ${found.title} has the global options; --configmap prints the chart values for them`,
+  ];
+  const movable = ingresses.filter(({ outcome }) => canMove(outcome)).length;
+  const remarks = [...notes.map((note) => `note: ${note}`), ...errors.map((error) => `error: ${error}`)];
+  const value = { total: ingresses.length, movable, ingresses, notes, errors };
+  terminal.out(printed(asked.settings.output, value, () => ingressReport(ingresses, remarks)));
+  return movable > 0 && movable === ingresses.length && unread + errors.length === 0 ? 0 : 1;
+}
+
+function configErrors({ config, options }: ChartValues, { compiler }: Input): string[] {
+  const lacking = Object.keys(config).filter((name) => compiler.ingress?.nginx.config[name] === undefined);
+  return [
+    ...options.filter(({ protectionMissing }) => protectionMissing).map(optionLine),
+    ...(lacking.length === 0
+      ? []
+      : [`\`nginxClass.config\` lacks ${lacking.join(', ')}; add the values that --configmap prints`]),
+  ];
+}
+
+function otherClasses({ objects, judged, compiler: { ingress } }: Input): string[] {
+  const others = objects.filter(
+    (one) => one.kind === 'Ingress' && judged.has(keyOf(one)) && !hasNginxClass(one, ingress?.nginx),
+  );
+  return [...Map.groupBy(others, statedClass)]
+    .filter(([name]) => name !== ingress?.className)
+    .map(([name, { length }]) => {
+      const [which, flag] =
+        name === null ? ['without a class', '--nginx-classless'] : [`of class ${name}`, `--nginx-class=${name}`];
+      return `not counted: ${length} ${which}; if ingress-nginx serves them, check them with ${flag}`;
+    });
+}
+
+function absentObjects(ingresses: readonly Assessment[], cluster: boolean): string[] {
+  const all = [...new Set(ingresses.flatMap(({ absent }) => absent))];
+  if (all.length === 0) return [];
+  const names = all.slice(0, 5).join(', ') + (all.length > 5 ? ` and ${all.length - 5} more` : '');
+  return [`${cluster ? 'missing, for ingress-nginx too' : 'not in the input, and assumed to exist'}: ${names}`];
+}

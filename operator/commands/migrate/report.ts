@@ -1,0 +1,64 @@
+// The text of `easegress migrate nginx`. The worst comes last, where it stays on the screen.
+
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import { writeYaml } from '#operator/sources/yaml.ts';
+import { lines } from '../print.ts';
+import { type Assessment, canMove, type Outcome, outcomes } from './assess.ts';
+import type { ChartValues, OptionVerdict } from './chart-values.ts';
+
+const headings: Readonly<Record<Outcome, string>> = {
+  works: 'Work as they are',
+  differs: 'Work differently',
+  incomplete: 'Would be served without some annotations',
+  closed: 'Would be closed, in whole or in part',
+};
+
+export function ingressReport(all: readonly Assessment[], remarks: readonly string[]): string {
+  const sections = outcomes.flatMap((outcome) => {
+    const some = all.filter((one) => one.outcome === outcome);
+    return some.length === 0 ? [] : [`${headings[outcome]} (${some.length})`, ...some.flatMap(entryLines), ''];
+  });
+  const movable = all.filter(({ outcome }) => canMove(outcome)).length;
+  const more = all.filter(({ outcome, withSnippets = outcome }) => !canMove(outcome) && canMove(withSnippets)).length;
+  return lines([
+    ...sections,
+    ...(more === 0 ? [] : [`note: ${more} more can move with \`nginxSnippets: true\`; --nginx-snippets shows how`]),
+    ...remarks,
+    `${movable} of ${all.length} ${all.length === 1 ? 'Ingress' : 'Ingresses'} can move today`,
+  ]);
+}
+
+function entryLines({ namespace, name, findings, withSnippets }: Assessment): string[] {
+  const start = `metadata.annotations["${nginxPrefix}`;
+  const details = findings
+    .filter(({ severity }) => severity !== 'info')
+    .map(({ path, message }) => `    ${path.startsWith(start) ? path.slice(start.length, -2) : path}: ${message}`);
+  return [
+    `  ${namespace}/${name}${withSnippets === undefined ? '' : ` (with snippets on: ${withSnippets})`}`,
+    ...details,
+  ];
+}
+
+const optionHeadings: readonly (readonly [OptionVerdict['verdict'], string])[] = [
+  ['unsupported', 'Not supported'],
+  ['differs', 'Work differently'],
+  ['meaningless', 'No meaning here'],
+  ['works', 'Carried over'],
+];
+
+/** A values file for helm, with the verdicts as comments. */
+export function valuesFile(title: string, { values, options }: ChartValues): string {
+  const comments = optionHeadings.flatMap(([verdict, heading]) => {
+    const some = options.filter((one) => one.verdict === verdict);
+    return some.length === 0 ? [] : ['#', `# ${heading}:`, ...some.map((one) => `#   ${optionLine(one)}`)];
+  });
+  return lines([`# Chart values for the options in ConfigMap ${title}.`, ...comments]) + writeYaml(values);
+}
+
+export function optionLine({ option, message, protectionMissing }: OptionVerdict): string {
+  // helm reads NEL and the Unicode separators as line breaks, which would end a comment.
+  return `${protectionMissing ? 'PROTECTION NOT CARRIED OVER: ' : ''}${option}: ${message}`.replaceAll(
+    /[\s\u0085]+/g,
+    ' ',
+  );
+}
