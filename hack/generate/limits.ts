@@ -30,6 +30,7 @@ import { idleTimeoutMs } from '#proxy/upstream/pool.ts';
 import { webhookBounds } from '#operator/admission/server.ts';
 import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
 import { mostMembers } from '#operator/compile/ingress/hosts.ts';
+import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
@@ -408,6 +409,14 @@ function objects(): Row[] {
       `${count(ingressBounds.rules)}; ${count(ingressBounds.paths)}`,
       none,
       all,
+    ],
+    [
+      'directives of a snippet; nested blocks; blocks with settings; backends',
+      [snippetLimits.directives, snippetLimits.depth, snippetLimits.locations, snippetLimits.backends]
+        .map(count)
+        .join('; '),
+      none,
+      'the paths of the Ingress answer 503',
     ],
     [
       '`tls` entries of an Ingress; hosts in all entries',

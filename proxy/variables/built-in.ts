@@ -26,7 +26,11 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['scheme pass_access_scheme', ({ request }) => request.scheme],
   ['https', ({ request }) => (request.scheme === 'https' ? 'on' : '')],
   ['server_protocol', protocol],
-  ['server_port pass_port pass_server_port', ({ ctx }) => String(ctx.peer.localPort)],
+  // In a cluster, the port of the listener is not the one that clients use.
+  [
+    'server_port pass_port pass_server_port',
+    ({ authority, request }) => /:(\d+)$/.exec(authority)?.[1] ?? (request.scheme === 'https' ? '443' : '80'),
+  ],
   ['server_addr', ({ ctx }) => ctx.peer.localAddress],
   ['remote_addr binary_remote_addr the_real_ip', ({ ctx }) => ctx.realIp],
   ['realip_remote_addr proxy_protocol_addr', ({ ctx }) => ctx.peer.address],
@@ -35,9 +39,10 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['proxy_add_x_forwarded_for full_x_forwarded_for', requestHeader('x-forwarded-for')],
   ['content_type', requestHeader('content-type')],
   ['content_length', requestHeader('content-length')],
-  ['connection_upgrade', ({ request }) => (request.tunnel === null ? '' : 'upgrade')],
+  ['connection_upgrade http_connection', ({ request }) => (request.tunnel === null ? '' : 'upgrade')],
   ['request_id req_id', ({ ctx }) => ctx.requestId],
   ['status upstream_status', ({ response, ctx }) => String((response ?? ctx.response)?.status ?? '')],
+  ['upstream_cache_status', cacheStatus],
   ['msec', () => (Date.now() / 1000).toFixed(3)],
   ['time_iso8601', () => `${new Date().toISOString().slice(0, 19)}+00:00`],
   ['request_time', ({ ctx }) => ((performance.now() - ctx.startedAt) / 1000).toFixed(3)],
@@ -83,6 +88,15 @@ function responseCookie(lower: string): Getter {
     const cookies = (response ?? ctx.response)?.headers.getAll('set-cookie') ?? [];
     return pairValue(cookies.map((cookie) => cookie.split(';', 1)[0]).join(';'), ';', lower);
   };
+}
+
+function cacheStatus({ response, ctx }: Variables): string {
+  const status = (response ?? ctx.response)?.headers.getAll('cache-status').at(-1) ?? '';
+  if (!status.startsWith('easegress;')) return '';
+  if (status.includes('fwd-status=304')) return 'REVALIDATED';
+  if (/ttl=-|stale-if-error/.test(status)) return 'STALE';
+  if (status.includes('ttl=')) return 'HIT';
+  return status.includes('fwd=stale') ? 'EXPIRED' : /fwd=(bypass|method)/.test(status) ? 'BYPASS' : 'MISS';
 }
 
 function joined(headers: HeaderList, lower: string): string {

@@ -78,6 +78,15 @@ export const snippetCases: Readonly<Record<string, SnippetCase>> = {
       '/n/x': '200 n',
     },
   },
+  nesting: {
+    server: 'location ~ png$ { return 200 outer; } location /n { location ~ secret { deny all; } }',
+    location: 'location ~ private { deny all; }',
+    requests: { '/n/secret.png': '403', '/n/a.png': '200 outer', '/private.png': '403', '/a': 'app /a' },
+  },
+  variables: {
+    location: 'return 200 "$request $http_upgrade $http_connection $cookie_a";',
+    requests: { '/?q|Upgrade: websocket|Connection: upgrade|Cookie: a=1': '200 GET /?q HTTP/1.1 websocket upgrade 1' },
+  },
   access: {
     server: 'deny 10.0.0.1; allow 10.0.0.0/8; deny all;',
     location: 'limit_except GET { deny all; } if ($uri = /open) { return 200 open; } location /nested { deny all; }',

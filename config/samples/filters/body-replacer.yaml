@@ -1,6 +1,6 @@
 # BodyReplacer corrects the links of a page that is served under /wiki. Try:
 #   curl -i http://body-replacer.localhost:8080/wiki/
-#     <a href="/wiki/help">Help</a>
+#     body <a href="/wiki/help">Help</a>
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

@@ -70,14 +70,19 @@ type Path = Pick<IngressPath, 'type' | 'path' | 'specific'>;
 
 /** The locations of `path`. If snippets rewrite it, also those of the host's other paths that the new one could match. */
 export function pathLocations(
-  { snippets, rewriteTarget }: Readonly<Route>,
+  { snippets, rewriteTarget, publicPaths }: Readonly<Route>,
   path: Path & { readonly backend: unknown },
   { share, paths }: { readonly share: NginxShare; readonly paths: readonly HostPath[] },
 ): PathLocation[] | undefined {
   if (snippets === null || !searches(snippets)) return undefined;
   if (!reroutes(snippets)) return locationsOf(path, share.regexp, false);
   const own = [...new Set([...paths.map((one) => one.path), path])];
-  const alike = own.filter((one) => one === path || (rewriteTarget === '' && sameValue(one.backend, path.backend)));
+  const isPublic = (one: Path): boolean => publicPaths.some((prefix) => one.path.startsWith(prefix));
+  const alike = own.filter(
+    (one) =>
+      one === path ||
+      (rewriteTarget === '' && (isPublic(one) || !isPublic(path)) && sameValue(one.backend, path.backend)),
+  );
   const others = share.otherPlaces.map((key): Path => ({
     type: key.startsWith('Exact ') ? 'Exact' : 'Prefix',
     path: key.slice(key.indexOf(' ') + 1),

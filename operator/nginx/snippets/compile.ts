@@ -6,7 +6,7 @@ import type { Step } from '#proxy/filters/schemas.ts';
 import type { Route } from '../route.ts';
 import { adjustAuthentication, externalAuth, readAuthSnippet } from './authentication.ts';
 import { Block } from './block.ts';
-import { locationMatch } from './conditions.ts';
+import { locationMatch, portSteps } from './conditions.ts';
 import { scriptDirectives } from './directives.ts';
 import { readErrorPages } from './error-pages.ts';
 import { inputSteps, responseActions, upstreamActions } from './headers.ts';
@@ -24,7 +24,7 @@ export type Sources = Readonly<Record<'server' | 'inherited' | 'location' | 'aut
 
 export function compileSnippets(reader: Reader, sources: Sources, route: Route): Snippets | null {
   const all = allDirectives(Object.values(sources).flat());
-  if (all.length === 0 || !checkAll(reader, all)) return null;
+  if (all.length === 0 || !checkAll(reader, sources, all)) return null;
   const shared = sources.inherited.filter(({ name }) => name !== 'location');
   const server = new Block(reader, { id: 'server', level: 'server' }, [...shared, ...sources.server]);
   const main = new Block(server, { id: mainId, level: 'location' }, sources.location);
@@ -37,7 +37,7 @@ export function compileSnippets(reader: Reader, sources: Sources, route: Route):
   const response = byBlock([{ block: server }, ...scopes], ({ block }) => [{ do: responseActions(block) }]);
   return {
     response: response.map((step) => (step.when === undefined ? step : { ...step, onResponse: true })),
-    server: [...realIpSteps(main), ...scriptOf(server)],
+    server: [...portSteps(all), ...realIpSteps(main), ...scriptOf(server)],
     servesHost:
       reader.keys.context.inherited?.includes('server-snippet') !== true &&
       server.own('if', 'return', 'rewrite', 'location').length > 0,
@@ -58,11 +58,20 @@ export function compileSnippets(reader: Reader, sources: Sources, route: Route):
 }
 
 /** Reports what does not depend on inheritance. Returns false if the snippets are too large to compile. */
-function checkAll(reader: Reader, all: readonly Directive[]): boolean {
+function checkAll(reader: Reader, sources: Sources, all: readonly Directive[]): boolean {
   for (const directive of all) {
     const { name, args, block } = directive;
     if ((name === 'auth_request' || name === 'auth_basic') && args[0] !== 'off') {
       reader.unsupported(directive, 'can only be `off`; use the annotation `auth-url` or `auth-secret`');
+    }
+    if (name.endsWith('_ssl_verify') && args[0] !== 'off') {
+      reader.unsupported(directive, 'can only be `off`; use the annotations `proxy-ssl-verify` and `proxy-ssl-secret`');
+    }
+    if (name.endsWith('_ssl_name') && !sources.location.includes(directive)) {
+      reader.skipped(directive, 'use the annotation `proxy-ssl-name`');
+    }
+    if (name === 'proxy_pass' && /^https/i.test(args[0] ?? '') && reader.keys.text('proxy-ssl-verify') === 'on') {
+      reader.unsupported(directive, 'does not verify certificates; make the Service a backend of the Ingress');
     }
     if (name === 'access_log' && args[0] !== 'off') reader.skipped(directive, 'the gateway has one access log');
     for (const inner of block ?? []) {
@@ -125,6 +134,11 @@ function adjustRoute(server: Block, main: Block, route: Route): void {
   route.beforeProxy.push(
     ...beforeProxy.map((one) => (isOff || compression === undefined ? one : { compression, ...one })),
   );
+  const [named] = main.own('proxy_ssl_name', 'grpc_ssl_name');
+  const [serverName = ''] = named?.args ?? [];
+  if (/^[\w.-]+$/.test(serverName)) {
+    route.proxy['mtls'] = Object.assign({}, route.proxy['mtls'] ?? { insecureSkipVerify: true }, { serverName });
+  } else if (named !== undefined) main.reader.skipped(named, 'write a name without variables');
   const passed = new Set(main.nearest('proxy_pass_header').map(({ args }) => args[0]?.toLowerCase()));
   route.responseHeaders = route.responseHeaders.filter(
     ({ responseHeader: header }) => header?.value !== '' || !passed.has(header.name.toLowerCase()),

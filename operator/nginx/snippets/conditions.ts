@@ -1,26 +1,41 @@
 // Conditions of `if` and `location`, and their regular expressions.
 
-import type { Condition } from '#proxy/filters/schemas.ts';
+import type { Condition, Step } from '#proxy/filters/schemas.ts';
 import { compile, quoteRegexp } from '#proxy/primitives/regexp.ts';
 import { literal } from '#proxy/variables/text.ts';
 import { regexpProblem } from '../values.ts';
-import type { Location } from './model.ts';
+import { assign, type Location, state } from './model.ts';
 import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
 
 export function ifConditions(reader: Reader, directive: Directive): Condition[] {
-  const [value = '', operator, operand, ...rest] = withoutParentheses(directive.args);
+  const [stated = '', operator, operand, ...rest] = withoutParentheses(directive.args);
   // No files are served, so none exists.
-  if (/^!?-[fdex]$/.test(value)) return [{ value: value.startsWith('!') ? '1' : '0' }];
+  if (/^!?-[fdex]$/.test(stated)) return [{ value: stated.startsWith('!') ? '1' : '0' }];
   const isComparison = operand !== undefined && /^!?(=|~\*?)$/.test(operator ?? '') && rest.length === 0;
-  if (!/^\$\w+$/.test(value) || (operator !== undefined && !isComparison)) {
+  if (!/^\$\w+$/.test(stated) || (operator !== undefined && !isComparison)) {
     return reader.invalid(directive, 'has no valid condition; expected one such as `($host = example.com)`');
   }
-  reader.knows(directive, value);
+  reader.knows(directive, stated);
+  // Otherwise a client could choose the port with its Host header.
+  const value = isPort(stated) ? state('port') : stated;
+  if (value.toLowerCase() === '$http_x_forwarded_for') {
+    reader.differs(directive, 'sees `X-Forwarded-For` as the gateway sends it on; test `$remote_addr` instead');
+  }
   if (operator === undefined || operand === undefined) return [{ value }];
   const not = operator.startsWith('!') ? { not: true } : {};
   if (operator.endsWith('=')) return reader.knows(directive, operand) ? [{ value, equals: operand, ...not }] : [];
   return matching(reader, directive, { value, matches: (operator.endsWith('*') ? '(?i)' : '') + operand, ...not });
+}
+
+function isPort(text: string): boolean {
+  return /\$(server|pass|pass_server)_port\b/i.test(text);
+}
+
+/** ingress-nginx listens on 80 and 443. */
+export function portSteps(all: readonly Directive[]): Step[] {
+  if (!all.some(({ name, args }) => name === 'if' && args.some(isPort))) return [];
+  return [{ do: [assign('port', '80')] }, { when: [{ value: '$ssl_protocol' }], do: [assign('port', '443')] }];
 }
 
 function withoutParentheses(args: readonly string[]): string[] {

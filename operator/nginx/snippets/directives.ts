@@ -34,8 +34,9 @@ const rows: readonly (readonly [names: string, levels: Level[], least: number, m
   ['real_ip_header set_real_ip_from real_ip_recursive', outer, 1, 1],
   ['proxy_connect_timeout proxy_read_timeout grpc_connect_timeout grpc_read_timeout', outer, 1, 1],
   ['proxy_cache proxy_cache_key sub_filter_once gzip gzip_min_length gzip_comp_level brotli', outer, 1, 1],
-  ['proxy_cache_valid proxy_cache_use_stale proxy_cache_bypass proxy_no_cache', outer, 1, many],
+  ['proxy_cache_valid proxy_cache_use_stale proxy_cache_bypass proxy_no_cache proxy_ignore_headers', outer, 1, many],
   ['sub_filter_types gzip_types proxy_cookie_flags', outer, 1, many],
+  ['proxy_ssl_verify grpc_ssl_verify proxy_ssl_name grpc_ssl_name', outer, 1, 1],
   ['error_page', outer, 2, many],
 ];
 
@@ -68,7 +69,6 @@ const remedies = {
     ignore_invalid_headers ssl_session_timeout ssl_session_cache ssl_stapling ssl_stapling_verify`,
   'set `enable-underscores-in-headers` in `nginxClass.config`': 'underscores_in_headers',
   'use the annotation of the same name': 'proxy_next_upstream proxy_next_upstream_tries proxy_next_upstream_timeout',
-  'the cache follows the headers of the backend; change them there': 'proxy_ignore_headers',
   'use the annotation `mirror-target`': 'mirror mirror_request_body',
   'limits answer with their usual status': 'limit_req_status limit_conn_status',
   'the gateway creates no spans; let the backend create them': `

@@ -58,7 +58,7 @@ export const mainId = 'path';
  * `location`: the one that has the request. `block`: the location or `if` whose settings apply. `if`: the last one that
  * matched. `moved`: the path was rewritten. `again`: the location must be searched again. The rest are temporary.
  */
-type State = 'location' | 'block' | 'if' | 'moved' | 'again' | 'backend' | 'found' | 'hops' | 'skip-auth';
+type State = 'location' | 'block' | 'if' | 'moved' | 'again' | 'backend' | 'found' | 'hops' | 'port' | 'skip-auth';
 
 export function state(name: State): string {
   return `\${snippet-${name}}`;

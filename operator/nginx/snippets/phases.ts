@@ -4,8 +4,8 @@
 import type { Step } from '#proxy/filters/schemas.ts';
 import type { Flow } from '../flow.ts';
 import type { Fields } from '../route.ts';
-import { assign, guarded, holds, mainId, refusal, reroutes, type Snippets, state } from './model.ts';
-import { foreignId, nestedSearch, pathCandidates, type PathLocation, scriptSteps, searchSteps } from './search.ts';
+import { assign, guarded, holds, type Location, mainId, refusal, reroutes, type Snippets, state } from './model.ts';
+import { foreignId, pathCandidates, type PathLocation, scriptSteps, searchSteps } from './search.ts';
 
 const mostSearches = 3;
 
@@ -52,21 +52,20 @@ export function addRewritePhase(flow: Flow, snippets: Snippets, path: Path): voi
 
 function addSearches(flow: Flow, snippets: Snippets, path: Path): void {
   const { locations, guards, main } = snippets;
-  const paths = pathCandidates(path.locations);
-  const search = (candidates: typeof paths): Step[] => [
+  const paths = pathCandidates(path.locations, main.nested);
+  const search = (candidates: readonly Location[]): Step[] => [
     { do: [assign('location', foreignId), assign('if', '')] },
     { when: [holds('moved', '')], do: paths.length > 0 ? [assign('location', mainId)] : [] },
     ...searchSteps([...candidates, ...paths]),
   ];
   const round: Step[] = [
-    ...search([...locations]),
-    ...nestedSearch(mainId, main.nested),
+    ...search(locations),
     { when: [holds('location', foreignId)], do: [refusal(404, 'the path is outside the route of the snippet')] },
     { do: [assign('block', state('location')), assign('again', '')] },
     ...scriptSteps([...locations, ...main.nested]),
     ...guarded([holds('location', mainId)], [...main.script, ...path.last.map(withBreak)]),
   ];
-  const guarding = guards.length === 0 ? [] : [...search([...guards]), ...scriptSteps(guards).map(withoutAgain)];
+  const guarding = guards.length === 0 ? [] : [...search(guards), ...scriptSteps(guards).map(withoutAgain)];
   for (let count = 0; count < (snippets.reroutes ? mostSearches : 1); count++) {
     const skip: Step[] = count === 0 ? [] : [{ when: [holds('again', '')], do: [{ result: '' }] }];
     if (guarding.length > 0) flow.steps(`snippet-host-${count}`, [...skip, ...guarding]);

@@ -15,7 +15,7 @@ type Candidate = Omit<Location, 'script'>;
 
 export const foreignId = 'foreign';
 
-export function pathCandidates(paths: readonly PathLocation[]): Candidate[] {
+export function pathCandidates(paths: readonly PathLocation[], nested: readonly Location[]): Candidate[] {
   return paths
     .toSorted((a, b) => b.path.length - a.path.length || Number(b.foreign) - Number(a.foreign))
     .map(({ modifier, path, foreign }) => {
@@ -30,7 +30,7 @@ export function pathCandidates(paths: readonly PathLocation[]): Candidate[] {
         modifier,
         path,
         when: foreign ? [holds('moved', '1'), match] : [match],
-        nested: [],
+        nested: foreign ? [] : nested,
       };
     });
 }
@@ -40,15 +40,33 @@ export function searchSteps(candidates: readonly Candidate[]): Step[] {
   if (candidates.length === 0) return [];
   const of = (...modifiers: string[]): Candidate[] => candidates.filter(({ modifier }) => modifiers.includes(modifier));
   const prefixes = of('', '^~').toSorted((a, b) => b.path.length - a.path.length);
-  const steps = [...of('='), ...prefixes, ...of('~')].map(({ id, modifier, when }): Step => ({
-    when: [modifier === '~' ? { ...holds('found', 'final'), not: true } : holds('found', ''), ...when],
-    do: [assign('location', id), assign('found', modifier === '' ? 'prefix' : 'final')],
-  }));
-  return [{ do: [assign('found', '')] }, ...steps, ...candidates.flatMap(({ id, nested }) => nestedSearch(id, nested))];
+  const parents = new Map(candidates.map(({ id, nested }) => [id, nested]));
+  // Expressions and exact matches inside the longest prefix come before the expressions beside it.
+  const inner = [...parents].flatMap(([id, nested]) =>
+    decisive(nested).map((when) => ({ when: [holds('location', id), ...when], do: [assign('found', 'final')] })),
+  );
+  return [
+    { do: [assign('found', '')] },
+    ...[...of('='), ...prefixes].map(choice),
+    ...guarded([holds('found', 'prefix')], inner),
+    ...of('~').map(choice),
+    ...[...parents].flatMap(([id, nested]) =>
+      guarded([{ value: state('location'), matches: `^${id}(?:-|$)` }], searchSteps(nested)),
+    ),
+  ];
 }
 
-export function nestedSearch(id: string, nested: readonly Location[]): Step[] {
-  return guarded([{ value: state('location'), matches: `^${id}(?:-|$)` }], searchSteps(nested));
+function choice({ id, modifier, when }: Candidate): Step {
+  return {
+    when: [modifier === '~' ? { ...holds('found', 'final'), not: true } : holds('found', ''), ...when],
+    do: [assign('location', id), assign('found', modifier === '' ? 'prefix' : 'final')],
+  };
+}
+
+function decisive(locations: readonly Location[]): Location['when'][] {
+  return locations.flatMap(({ modifier, when, nested }) =>
+    modifier === '~' || modifier === '=' ? [when] : decisive(nested).map((inner) => [...when, ...inner]),
+  );
 }
 
 export function scriptSteps(locations: readonly Location[]): Step[] {

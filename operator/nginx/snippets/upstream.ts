@@ -77,8 +77,13 @@ function cacheOf(block: Block): Fields {
   }
   reader.differs(directive, 'uses the memory cache, which is stricter about requests with cookies or credentials');
   const stale = block.setting('proxy_cache_use_stale')?.args ?? [];
+  const lifetime = lifetimeOf(block);
+  const ignores = block
+    .nearest('proxy_ignore_headers')
+    .some(({ args }) => args.some((name) => /^cache-control$/i.test(name)));
   const memoryCache = {
-    ...lifetimeOf(block),
+    ...lifetime,
+    ...(ignores && 'expiration' in lifetime ? { ignoreServerCacheControl: true } : {}),
     maxExpiration: '8760h',
     ignoreClientCacheControl: exceptions.every((one) => one === '$http_upgrade'),
     keyHeaders: [
