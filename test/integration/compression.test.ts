@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import zlib from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { hasEncoderFor, maxEncoderStreams } from '#proxy/compression/compressed-body.ts';
-import { manifest, proxying, route, server } from '#test/support/manifests.ts';
+import { manifest, pipeline, proxying, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
@@ -17,10 +17,11 @@ const codings = ['gzip', 'br', 'zstd'] as const;
 const rest = new AsyncDisposableStack();
 let world: World;
 let port = 0;
+let originPort = 0;
 let respond: (response: ServerResponse) => void;
 
 beforeAll(async () => {
-  const originPort = await reservePort();
+  originPort = await reservePort();
   rest.use(createServer((_, response) => respond(response)).listen(originPort, '127.0.0.1'));
   port = await reservePort();
   const own = {
@@ -32,8 +33,10 @@ beforeAll(async () => {
   const web = manifest(
     server('web', port, [
       { pathPrefix: '/own', backendPool: { servers: [{ url: `http://127.0.0.1:${originPort}` }], compression: own } },
+      route('/forward', 'forward'),
       route('/', 'usual'),
     ]),
+    pipeline('forward', [{ name: 'proxy', kind: 'SimpleHTTPProxy', compression: {} }]),
     proxying('usual', originPort, {}, { compression: { minLength: 100 } }),
   );
   world = rest.use(await startWorld({ manifests: { 'web.yaml': web } }));
@@ -190,5 +193,16 @@ describe('streams', () => {
     expect(responses.slice(-2).map(({ headers }) => headers['content-encoding'])).toEqual(['br', 'gzip']);
     for (const response of responses) response.socket.resetAndDestroy();
     await vi.waitFor(() => expect(hasEncoderFor('br')).toBe(true), 20_000);
+  });
+});
+
+describe('SimpleHTTPProxy', () => {
+  it.each(['zstd, br, gzip', null])('uses gzip for all content types with Accept-Encoding %j', async (accepted) => {
+    serve({ 'content-type': 'application/octet-stream' });
+    const host = `127.0.0.1:${originPort}`;
+    expect(await ask(accepted, { path: `http://${host}/forward`, headers: { host } })).toMatchObject({
+      coding: 'gzip',
+      text: page,
+    });
   });
 });
