@@ -12,6 +12,7 @@ import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
 import { maxUntaken } from '#proxy/http2/connection.ts';
 import { http2Limits as http2 } from '#proxy/http2/limits.ts';
 import { maxBudgets } from '#proxy/limits/budget-table.ts';
+import { longestHello } from '#proxy/listeners/client-hello.ts';
 import { longestHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
@@ -208,6 +209,12 @@ function connections(): Row[] {
       time(longestHandshakeMs),
       none,
       'closed; `easegress_tls_handshake_failures_total{reason="timeout"}`',
+    ],
+    [
+      'size of a ClientHello that selects TLS settings of a host',
+      size(longestHello),
+      none,
+      'treated as one without SNI',
     ],
     ['idle timeout of client connections', time(durationMs(server.keepAliveTimeout)), '`keepAliveTimeout`', 'closed'],
     ['age of a client connection', 'unlimited', '`limits.connectionLifetime`', 'closed after its next response'],

@@ -45,7 +45,7 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   const constants = Object.entries(place.variables).map(([name, value]): Action => ({
     set: { name, value: literal(value) },
   }));
-  flow.steps('host', [{ do: constants }, ...wwwSteps(route, place)]);
+  flow.steps('host', [{ do: constants }, ...wwwSteps(route, place), ...route.clientSteps]);
   for (const filter of route.entrance) flow.filter(filter);
   flow.steps('server', route.serverSteps);
   if (snippets !== null) addServerPhase(flow, snippets);

@@ -1,6 +1,7 @@
 // What the annotations of an Ingress say about each of its paths. Features fill it in, and pipeline.ts turns it into a
 // pipeline. The parts are listed in the order in which nginx applies them to a request.
 
+import type { HostTls } from '#proxy/contract/host-tls.ts';
 import type { Action, Step } from '#proxy/filters/schemas.ts';
 import type { Snippets } from './snippets/model.ts';
 
@@ -26,8 +27,13 @@ export interface Route {
   /** Bytes; 0 for no limit. */
   maxBodySize: number;
   hostSettings: HostSetting[];
+  tls: Omit<HostTls, 'passthrough'>;
+  /** `unprotected`: only if that bypasses no restriction of the host. */
+  passthrough: 'never' | 'unprotected' | 'always';
 
-  /** Filters before everything else. */
+  /** They judge the client certificate of every request for the host. */
+  clientSteps: Step[];
+  /** Filters before all other steps. */
   entrance: FilterFields[];
   /** These also see requests for the host that no path matches. */
   serverSteps: Step[];
@@ -75,6 +81,9 @@ export function emptyRoute(): Route {
     httpsRedirect: null,
     maxBodySize: 0,
     hostSettings: [],
+    tls: {},
+    passthrough: 'never',
+    clientSteps: [],
     entrance: [],
     serverSteps: [],
     responseHeaders: [],

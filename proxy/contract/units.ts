@@ -14,6 +14,7 @@
 // restricts access also states `protects: true`: it is always sent, and older proxies reject the unit.
 
 import { z } from 'zod';
+import { hostTls } from './host-tls.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 
@@ -29,7 +30,7 @@ export type Origin = z.infer<typeof originSchema>;
 
 export const tlsVersions = ['TLSv1.2', 'TLSv1.3'] as const;
 
-/** TLS of one port. It belongs to the port because a client is asked for its certificate before it names a path. */
+/** TLS of one port. Its hosts can have settings of their own (host-tls.ts). */
 export const tlsContent = z.strictObject({
   minVersion: z.enum(tlsVersions),
   maxVersion: z.enum(tlsVersions),
@@ -105,6 +106,7 @@ const ownerContent = z.strictObject({
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
   /** Live units; stated only on an https listener. */
   certificates: z.array(unitName).optional(),
+  tls: hostTls.optional().meta({ since: 12, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   xForwardedFor: z.boolean(),
   /** Bytes; negative = no limit; 0 = 4 MiB, but none for a gRPC call. */
@@ -431,8 +433,8 @@ export function unitReferences(unit: AnyUnit): string[] {
     case 'certificate':
       return [];
     case 'owner': {
-      const { rules, before, after, certificates = [] } = unit.content;
-      return [...rules, ...(before === null ? [] : [before]), ...(after === null ? [] : [after]), ...certificates];
+      const { rules, before, after, certificates = [], tls } = unit.content;
+      return [...rules, ...[before, after, tls?.passthrough].flatMap((name) => name ?? []), ...certificates];
     }
     case 'rule':
       return [...new Set(unit.content.paths.flatMap((path) => (path.pipeline === null ? [] : [path.pipeline])))];

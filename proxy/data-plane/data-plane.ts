@@ -90,6 +90,7 @@ class ThreadPlane implements ServingPlane {
     this.tunnels = new Tunnels({ drainMs, timer, now: () => performance.now() });
     this.ports = new Ports(kit.port, {
       tunnels: this.tunnels,
+      backends: this.upstreams,
       certificates: this.certificates,
       hosts: (listener) => this.routes.table(listener),
       pipeline: (name) => this.pipelines.slots.find(name) ?? undefined,
@@ -145,6 +146,7 @@ class ThreadPlane implements ServingPlane {
     for (const name of removes) this.remove(name);
     if (removes.length > 0 || change.units.some(({ kind }) => kind === 'owner' || kind === 'rule')) {
       this.tunnels.routesChanged();
+      this.ports.routesChanged();
     }
     change.mark('');
   }

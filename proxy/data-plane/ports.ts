@@ -8,8 +8,7 @@
 import type { Rejection } from '#proxy/contract/messages.ts';
 import type { ListenerContent, Unit } from '#proxy/contract/units.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Exchange, ExchangeHandler, Peer } from '#proxy/exchange/exchange.ts';
+import type { Exchange, ExchangeHandler } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { connectionLimits, type ConnectionLimits } from '#proxy/http/limits.ts';
 import type { TunnelEnd } from '#proxy/http/server-context.ts';
@@ -17,14 +16,17 @@ import type { AddressPlaces } from '#proxy/listeners/address-places.ts';
 import type { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { figuresOf, RequestCount } from '#proxy/listeners/figures.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
+import type { HostTlsSource } from '#proxy/listeners/tls-dispatcher.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { bindRejection } from '#proxy/threads/bind-rejection.ts';
 import type { Certificates } from './certificates.ts';
+import { connectionRecord } from './connection-record.ts';
+import { type Backends, ServiceRoute } from './passthrough-route.ts';
 import type { PortTls } from './port-tls.ts';
-import type { RequestObserver, RequestRecord } from '#proxy/records/record.ts';
+import type { RequestObserver } from '#proxy/records/record.ts';
 import type { PortState, ShedRequest } from '#proxy/requests/listener-runtime.ts';
 import { createRequestHandler } from '#proxy/requests/request.ts';
 import type { Hosts } from './routes.ts';
@@ -70,6 +72,7 @@ export interface PortScope {
   pipeline(name: string): PipelineSlot<PipelineInstance> | undefined;
   readonly certificates: Certificates;
   readonly tunnels: Tunnels;
+  readonly backends: Backends;
 }
 
 export class Ports {
@@ -116,7 +119,8 @@ export class Ports {
         share: 1 + index,
         figures: figuresOf(words, index),
         tls: this.kit.tls.kitOf(name, this.scope.certificates.source(name)),
-        onRefused: (cause, peer) => this.kit.observer.done(refusedRecord(name, cause, peer)),
+        hostTls: this.hostTlsOf(name),
+        onRefused: (cause, peer) => this.kit.observer.done(connectionRecord(name, cause, peer)),
       });
       port.listener = listener;
     } catch (error) {
@@ -129,6 +133,15 @@ export class Ports {
       },
       discard: () => this.track(port.listener?.close()),
     };
+  }
+
+  /** Must be called after a change of routes. */
+  routesChanged(): void {
+    for (const port of this.ports.values()) {
+      const hasHostTls = this.scope.hosts(port.name).withTls > 0;
+      if (hasHostTls || port.hadHostTls) port.listener?.hostsChanged();
+      port.hadHostTls = hasHostTls;
+    }
   }
 
   remove(name: string): void {
@@ -162,6 +175,17 @@ export class Ports {
     this.closing.add(tracked);
   }
 
+  private hostTlsOf(listener: string): HostTlsSource {
+    const { backends, tunnels } = this.scope;
+    const hosts = this.scope.hosts(listener);
+    const kit = { listener, hosts, backends, tunnels, observer: this.kit.observer };
+    return {
+      any: () => hosts.withTls > 0,
+      of: (host) => hosts.choose(host)?.content.tls,
+      passthrough: (host, endpoints) => new ServiceRoute(kit, host, endpoints),
+    };
+  }
+
   private handlerOf(port: Port): ExchangeHandler {
     const { certificates } = this.scope;
     const { name } = port;
@@ -188,6 +212,7 @@ class Port implements PortState {
   readonly name: string;
   readonly requests: RequestCount;
   maxInFlight = 0;
+  hadHostTls = false;
   trustedPeers: CidrSet;
   private readonly usualTrust: CidrSet;
   listener: Listener | null = null;
@@ -258,37 +283,3 @@ class Port implements PortState {
 }
 
 const nothing: Staged = { commit: () => undefined, discard: () => undefined };
-
-/** Malformed requests are counted and logged like all others. */
-function refusedRecord(listener: string, cause: ProxyError, peer: Peer): RequestRecord {
-  return {
-    listener,
-    owner: '',
-    rule: '',
-    pathIndex: -1,
-    pipeline: '',
-    pipelineTitle: '',
-    accessLogFormat: '',
-    method: '',
-    target: '',
-    authority: '',
-    scheme: 'http',
-    version: '1.1',
-    peer,
-    realIp: peer.address,
-    requestId: '',
-    requestHeaders: new HeaderList(),
-    responseHeaders: null,
-    status: cause.status,
-    error: cause.code,
-    errorLayer: cause.layer,
-    errorDetail: cause.message,
-    time: Date.now(),
-    durationMs: 0,
-    bytesIn: 0,
-    bytesOut: 0,
-    traces: [],
-    tags: [],
-    upstreams: [],
-  };
-}

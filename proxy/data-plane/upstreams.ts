@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import type { HasStates, UnitState } from '#proxy/contract/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/contract/units.ts';
 import { ManyMap } from '#proxy/primitives/many-map.ts';
+import type { ConnectKit } from '#proxy/upstream/connect.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
 import { PoolRate } from '#proxy/upstream/pool-rate.ts';
 import { UpstreamSlot } from '#proxy/upstream/slot.ts';
@@ -32,6 +33,14 @@ export class Upstreams {
   constructor(kit: UpstreamKit) {
     this.queues = createQueues(kit);
     this.kit = { ...kit, shared: this.queues };
+  }
+
+  get connectKit(): ConnectKit {
+    return this.queues.connect;
+  }
+
+  endpointsOf(unit: string): EndpointsContent | null {
+    return this.endpoints.get(unit) ?? null;
   }
 
   begin(): void {

@@ -102,8 +102,12 @@ export interface PeerTls {
   /** `TLSv1.3`. */
   readonly protocol: string;
   readonly cipher: string;
-  /** The client presented a certificate that the port's authority vouches for. */
+  /** The client presented a certificate that is valid for the CA of the port, or that of `clientPolicy`. */
   readonly authorized: boolean;
+  /** ID of the host's settings for client certificates. The connection only reaches hosts with the same ID. */
+  readonly clientPolicy?: string | undefined;
+  /** Why the certificate is not valid, as a code of OpenSSL such as `CERT_REVOKED`. */
+  readonly certificateError?: string | undefined;
   readonly certificate: PeerCertificate | null;
 }
 

@@ -11,6 +11,8 @@ import type { ConnectionLimits } from './limits.ts';
 
 /** A client connection of any protocol, as used by the listener. */
 export interface ServedConnection {
+  /** Absent until the protocol is known. */
+  readonly peer?: Peer;
   /** Memory in use, in bytes. */
   readonly buffered: number;
   /** Memory account of the client. Null until the protocol is known. */
@@ -96,18 +98,35 @@ export function peerOf(socket: Socket, memory: ConnectionMemory): Peer {
   };
 }
 
+/** The result of a handshake with the settings of a host. */
+export interface HostVerification {
+  readonly policy: string;
+  readonly certificate: X509Certificate | undefined;
+  /** `` if the certificate is valid or absent. */
+  readonly error: string;
+}
+
+const verifications = new WeakMap<TLSSocket, HostVerification>();
+
+export function tellVerification(socket: TLSSocket, verification: HostVerification): void {
+  verifications.set(socket, verification);
+}
+
 /** Plain data, because an exchange has no reference to the socket and may outlive it. */
 function peerTls(socket: TLSSocket): PeerTls {
   const { servername } = socket as { readonly servername?: string | false | null };
   // Undefined for a closed socket, although Node's types do not say so.
   const cipher = socket.getCipher() as { readonly standardName: string } | null;
-  const certificate = socket.getPeerX509Certificate();
+  const host = verifications.get(socket);
+  const certificate = host === undefined ? socket.getPeerX509Certificate() : host.certificate;
   return {
     servername: typeof servername === 'string' ? hostOfName(servername) : '',
     protocol: socket.getProtocol() ?? '',
     cipher: cipher?.standardName ?? '',
     // Node may also report this for a resumed session, without a certificate.
-    authorized: socket.authorized && certificate !== undefined,
+    authorized: socket.authorized && certificate !== undefined && (host === undefined || host.error === ''),
+    clientPolicy: host?.policy,
+    certificateError: host?.error,
     certificate: certificate === undefined ? null : peerCertificate(certificate),
   };
 }
@@ -119,14 +138,19 @@ function hostOfName(servername: string): string {
 
 function peerCertificate(certificate: X509Certificate): PeerCertificate {
   return {
-    subject: certificate.subject.replaceAll('\n', ','),
-    issuer: certificate.issuer.replaceAll('\n', ','),
+    subject: oneLine(certificate.subject),
+    issuer: oneLine(certificate.issuer),
     serialNumber: certificate.serialNumber,
     fingerprint: certificate.fingerprint256,
     alternativeNames: certificate.subjectAltName ?? '',
     validTo: certificate.validTo,
     x509: certificate,
   };
+}
+
+/** An empty name is undefined, although Node's types do not say so. */
+function oneLine(name: string | undefined): string {
+  return name?.replaceAll('\n', ',') ?? '';
 }
 
 function plainAddress(address: string | undefined): string {

@@ -29,6 +29,7 @@ export class Arrival implements ServedConnection, SocketOwner {
   private deadline = 0;
   private relaying = false;
   private secured = false;
+  private onPeeked: ((data: Buffer) => void) | null = null;
 
   constructor(socket: Socket, owner: ArrivalOwner) {
     this.socket = socket;
@@ -49,10 +50,19 @@ export class Arrival implements ServedConnection, SocketOwner {
     this.admit(timeout);
   }
 
+  /** Calls `onData` with everything read so far, starting with `rest`, until `secure`. The caller bounds time and size. */
+  peek(rest: Buffer | null, onData: (data: Buffer) => void): void {
+    this.deadline = 0;
+    this.onPeeked = onData;
+    this.socket.resume();
+    if (rest !== null && rest.length > 0) this.receive(rest);
+  }
+
   /** The caller gets all data from now on, starting with `rest`, until `handedOver` or the end of the connection. */
   secure(rest: Buffer | null): void {
     this.deadline = 0;
     this.secured = true;
+    this.first = null;
     this.socket.pause();
     if (rest !== null && rest.length > 0) this.socket.unshift(rest);
   }
@@ -68,6 +78,10 @@ export class Arrival implements ServedConnection, SocketOwner {
     this.first = this.first === null ? data : Buffer.concat([this.first, data]);
     if (this.relaying) {
       this.readRelayed(this.first);
+      return;
+    }
+    if (this.onPeeked !== null) {
+      this.onPeeked(this.first);
       return;
     }
     const protocol = sniff(this.first);

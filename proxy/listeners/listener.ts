@@ -8,22 +8,18 @@ import type { TLSSocket } from 'node:tls';
 import type { ListenerContent, PortLimits, TlsContent } from '#proxy/contract/units.ts';
 import { endGreediest } from '#proxy/exchange/client-memory.ts';
 import { nothingCut, type Cut } from '#proxy/exchange/cut.ts';
-import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { Exchange, ExchangeHandler, Peer } from '#proxy/exchange/exchange.ts';
+import type { Exchange } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { memoryBudget, overBudget } from '#proxy/exchange/memory-budget.ts';
 import { unwatchClock, watchClock, type Swept } from '#proxy/http/clock.ts';
-import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import {
   addressOf,
   keepClient,
   tellClient,
   type ServedConnection,
   type ServerContext,
-  type TunnelEnd,
 } from '#proxy/http/server-context.ts';
 import { readCheaply } from '#proxy/http/socket-events.ts';
-import type { Http2Limits } from '#proxy/http2/limits.ts';
 import { CidrSet, clientNetwork } from '#proxy/primitives/ip.ts';
 import { AddressDoor, type AddressDoorOwner } from './address-door.ts';
 import { AddressPlaces } from './address-places.ts';
@@ -31,48 +27,19 @@ import { ClientPlaces } from './client-places.ts';
 import { figure, turnedAway, type TurnedAway } from './figures.ts';
 import { Arrival, type ArrivalOwner } from './arrival.ts';
 import { ListenSockets } from './listen-sockets.ts';
+import type { ListenerOptions } from './listener-options.ts';
+import { Passthrough, type PassthroughRoute } from './passthrough.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
 import type { Relayed } from './proxy-header.ts';
-import { TlsAcceptor, type TlsKit, type TlsOwner } from './tls-acceptor.ts';
-
-export interface ListenerOptions {
-  readonly content: ListenerContent;
-  readonly handler: ExchangeHandler;
-  readonly limits: ConnectionLimits;
-  readonly http2?: Http2Limits;
-  readonly reusePort: boolean;
-  /** Shared by all threads. Index 0 is the number of open connections of the port. */
-  readonly connections: Int32Array;
-  /** Index in `connections` for this thread, so that its connections can be subtracted if it crashes. */
-  readonly share?: number;
-  /** Required if the port can use https. Handshakes start with the first update(). */
-  readonly tls?: TlsKit;
-  /** A malformed request was answered with `cause.status`, without creating an exchange. */
-  readonly onRefused?: (cause: ProxyError, peer: Peer) => void;
-  /** Peers whose connections must start with a PROXY header. Others must not send one. */
-  readonly relays?: CidrSet;
-  /** Peers that forward requests of many clients. */
-  readonly trustedPeers?: CidrSet;
-  /** Connections per client address on all ports. */
-  readonly places?: AddressPlaces;
-  /** Connections of all clients on all ports. */
-  readonly clients?: ClientPlaces;
-  /** Metrics of this thread (figures.ts). */
-  readonly figures?: Int32Array;
-  /** The thread was out of memory for clients and closed a connection with a slow request head. */
-  readonly onHeadDropped?: () => void;
-  /** The same, for a client that had stopped reading its response. */
-  readonly onReaderDropped?: () => void;
-  /** The same, for a connection that used the most memory. */
-  readonly onGreedyEnded?: () => void;
-  readonly onTunnelEnded?: (reason: TunnelEnd) => void;
-}
+import { type DispatcherOwner, TlsDispatcher } from './tls-dispatcher.ts';
 
 export interface Listener {
   readonly port: number;
   readonly counters: ListenerCounters;
   update(content: ListenerContent): void;
+  /** Connections whose host now has other TLS settings close after their current requests. */
+  hostsChanged(): void;
   /**
    * Called when the unit is removed. Answers 404 and closes connections for `graceMs`, then stops accepting. Running
    * requests continue.
@@ -114,14 +81,14 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
   return listener;
 }
 
-class OpenListener implements Listener, Swept, ArrivalOwner, TlsOwner, AddressDoorOwner {
+class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, AddressDoorOwner {
   port = 0;
   readonly handshakeTimeout: number;
   readonly counters: ListenerCounters = { accepted: 0, open: 0, waiting: 0, turnedAway: 0 };
   private readonly options: ListenerOptions;
   private readonly sockets: ListenSockets;
   private context: ServerContext;
-  private acceptor: TlsAcceptor | null = null;
+  private acceptor: TlsDispatcher | null = null;
   /** Raw sockets during their TLS handshake. */
   private readonly handshakes = new Map<Socket, Arrival>();
   /** The terms of open connections. If they change, connections close after their next response. */
@@ -173,6 +140,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, TlsOwner, AddressDo
       this.policy = policy;
       this.context.closing = true;
       this.closeIdle();
+      for (const connection of this.open) if (connection instanceof Passthrough) connection.leaveTunnel('route');
       this.context = this.contextFor(content);
       this.acceptor?.dispose();
       this.acceptor = null;
@@ -184,6 +152,15 @@ class OpenListener implements Listener, Swept, ArrivalOwner, TlsOwner, AddressDo
     if (content.tls !== undefined) this.secure(content.tls);
     this.ready = true;
     this.admitWaiting();
+  }
+
+  hostsChanged(): void {
+    for (const connection of this.open) this.closeIfOutdated(connection);
+  }
+
+  private closeIfOutdated(connection: ServedConnection): void {
+    const tls = connection.peer?.tls;
+    if (tls !== undefined && this.acceptor?.isOutdated(tls) === true) connection.close();
   }
 
   /** Updates limits that also apply to open connections, from their next request on. */
@@ -199,7 +176,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, TlsOwner, AddressDo
   private secure(content: TlsContent): void {
     const { tls } = this.options;
     if (tls === undefined) throw new Error('the listener was opened without what TLS needs');
-    this.acceptor ??= new TlsAcceptor(content, tls, this);
+    this.acceptor ??= new TlsDispatcher(content, tls, this, this.options.hostTls);
     this.acceptor.setDefault(content.defaultCertificate);
   }
 
@@ -291,7 +268,18 @@ class OpenListener implements Listener, Swept, ArrivalOwner, TlsOwner, AddressDo
     arrival.handedOver();
     this.open.delete(arrival);
     keepClient(socket, raw);
-    this.serve(socket, protocolOf(socket.alpnProtocol));
+    const connection = this.serve(socket, protocolOf(socket.alpnProtocol));
+    // The settings may have changed during the handshake.
+    if (connection.peer?.tls?.clientPolicy !== undefined) this.closeIfOutdated(connection);
+  }
+
+  onPassthrough(arrival: Arrival, route: PassthroughRoute, hello: Buffer): void {
+    arrival.secure(hello);
+    this.handshakes.delete(arrival.socket);
+    this.open.delete(arrival);
+    const connection = new Passthrough(arrival.socket, this.context, route);
+    this.open.add(connection);
+    route.open(connection);
   }
 
   private serve(socket: Socket, protocol: ProtocolName): ReturnType<(typeof protocols)[ProtocolName]['serve']> {
@@ -382,9 +370,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, TlsOwner, AddressDo
       if (rest !== null && rest.length > 0) arrival.receive(rest);
       return;
     }
-    arrival.secure(rest);
     this.handshakes.set(arrival.socket, arrival);
-    acceptor.accept(arrival.socket);
+    acceptor.accept(arrival, rest);
   }
 
   private admitWaiting(): void {

@@ -20,7 +20,9 @@ import {
   type TlsOptions,
 } from 'node:tls';
 import { constants } from 'node:crypto';
+import type { HostTls } from '#proxy/contract/host-tls.ts';
 import type { TlsContent } from '#proxy/contract/units.ts';
+import { tellVerification } from '#proxy/http/server-context.ts';
 import { tieTransport } from '#proxy/http/socket-events.ts';
 import {
   clientPolicyHash,
@@ -29,6 +31,8 @@ import {
   type TicketSecrets,
 } from '#proxy/primitives/crypto/ticket-keys.ts';
 import { alertFor, fatalAlert, serverSecret } from '#proxy/primitives/crypto/tls-alert.ts';
+import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
+import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
 import { alpnNames } from './protocols.ts';
 import { TlsContexts, type ContextCount, type ServedCertificate } from './tls-contexts.ts';
@@ -99,8 +103,11 @@ export class TlsAcceptor {
   private readonly owner: TlsOwner;
   private readonly content: TlsContent;
   private readonly contexts: TlsContexts;
-  /** By the addresses of both ends, oldest first. */
-  private readonly pending = new Map<string, Socket>();
+  /** By the addresses of both ends, oldest first. Shared with variants, because the limit is that of the port. */
+  private pending = new Map<string, Socket>();
+  /** For a host with client certificates. All clients are admitted, and requests are judged by the result. */
+  private verifier: ClientVerifier | null = null;
+  private serverOrder = true;
   /** With client certificates: the keys for encrypting an alert, until the client is admitted. */
   private readonly secrets = new WeakMap<TLSSocket, Buffer>();
   private server: Server | null = null;
@@ -118,6 +125,24 @@ export class TlsAcceptor {
     this.defaultCertificate = content.defaultCertificate;
     this.servedByDefault = kit.selfMade;
     this.contexts = new TlsContexts((served) => this.createContext(served), kit.onContext ?? ignore);
+  }
+
+  /** An acceptor for hosts with settings of their own. Its sessions cannot be resumed with another `key`. */
+  variant({ clients, ciphers = [], clientOrder }: HostTls, key: string): TlsAcceptor {
+    const { content, kit, defaultCertificate } = this;
+    const tls13 = content.ciphers.filter((name) => name.startsWith('TLS_'));
+    const tls12 = ciphers.filter((name) => content.ciphers.includes(name) && !tls13.includes(name));
+    const changed: TlsContent = {
+      ...content,
+      defaultCertificate,
+      ...(tls12.length === 0 ? {} : { ciphers: [...tls13, ...tls12] }),
+      ...(clients === undefined ? {} : { clientAuth: 'optional', ca: clients.ca, crl: clients.crl }),
+    };
+    const variant = new TlsAcceptor(changed, { ...kit, listener: `${kit.listener} ${key}` }, this.owner);
+    variant.pending = this.pending;
+    variant.verifier = clients === undefined ? null : new ClientVerifier(clients);
+    variant.serverOrder = clientOrder !== true;
+    return variant;
   }
 
   setDefault(certificate: string | null): void {
@@ -151,12 +176,39 @@ export class TlsAcceptor {
       raw.destroy();
       return;
     }
-    if (this.pending.size >= (this.kit.maxHandshakes ?? maxHandshakes)) this.dropOldest();
-    this.pending.set(key, raw);
+    this.addPending(key, raw);
     raw.once('close', () => {
       if (this.pending.get(key) === raw) this.pending.delete(key);
     });
     server.emit('connection', raw);
+  }
+
+  /** Counts and limits the connection as a handshake in progress, until the returned function is called. */
+  awaitHello(raw: Socket): () => void {
+    const key = keyOf(raw);
+    if (key === null) {
+      raw.destroy();
+      return ignore;
+    }
+    const leave = (): boolean => {
+      clearTimeout(timer);
+      raw.off('close', onClose);
+      return this.pending.get(key) === raw && this.pending.delete(key);
+    };
+    const fail = (reason: HandshakeFailure): void => {
+      if (leave()) this.failed(reason, 'no complete ClientHello', { raw });
+      raw.destroy();
+    };
+    const onClose = (): void => fail('closed');
+    const timer = setTimeout(() => fail('timeout'), this.owner.handshakeTimeout);
+    raw.on('close', onClose);
+    this.addPending(key, raw);
+    return leave;
+  }
+
+  private addPending(key: string, raw: Socket): void {
+    if (this.pending.size >= (this.kit.maxHandshakes ?? maxHandshakes)) this.dropOldest();
+    this.pending.set(key, raw);
   }
 
   private dropOldest(): void {
@@ -176,7 +228,8 @@ export class TlsAcceptor {
       return;
     }
     this.pending.delete(key);
-    if (!this.admits(socket)) {
+    if (this.verifier !== null) tellVerification(socket, this.verifier.verify(socket));
+    else if (!this.admits(socket)) {
       this.refuse(socket, raw);
       return;
     }
@@ -265,7 +318,7 @@ export class TlsAcceptor {
     });
     server.on('secureConnection', (socket) => this.onSecure(socket));
     server.on('tlsClientError', (error, socket) => this.onError(error, socket));
-    if (clientAuth !== 'none') {
+    if (clientAuth !== 'none' && this.verifier === null) {
       server.on('keylog', (line, socket) => {
         const found = serverSecret(line);
         if (found !== null) this.secrets.set(socket, found);
@@ -304,15 +357,21 @@ export class TlsAcceptor {
       cert: content.certificate,
       key: content.key,
       ca: ca === '' ? [] : ca,
-      ...(crl === '' ? {} : { crl }),
+      ...(crl === '' ? {} : { crl: revocationLists(crl) }),
       minVersion,
       maxVersion,
       ciphers: ciphers.join(':'),
       ecdhCurve: curves.join(':'),
-      honorCipherOrder: true,
+      honorCipherOrder: this.serverOrder,
       secureOptions: clientAuth === 'none' ? always : always | constants.SSL_OP_NO_TICKET,
     };
   }
+}
+
+/** Node only reads the first list of a text. A text without any is passed on, so that it is an error. */
+function revocationLists(pem: string): string[] {
+  const lists = pemBlocks(pem, 'X509 CRL');
+  return lists.length === 0 ? [pem] : lists;
 }
 
 /** The same for a raw socket and its TLS socket. Null if the connection is closed. */

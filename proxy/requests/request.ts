@@ -8,7 +8,7 @@
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
-import type { Exchange, ExchangeHandler } from '#proxy/exchange/exchange.ts';
+import type { Exchange, ExchangeHandler, PeerTls } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { overBudget } from '#proxy/exchange/memory-budget.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
@@ -69,6 +69,13 @@ function serve(
   const solved = solver !== null && solver.route(head, run.realIp, match) !== 'NoRoute';
   const owner = solved ? solver : listener.hosts.choose(head.authority);
   if (owner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : 'NoRoute');
+  if (!solved && isVerifiedForOthers(exchange.peer.tls, owner.content.tls?.clients?.id)) {
+    return run.refuse(
+      'Misdirected',
+      undefined,
+      'the connection has other settings for client certificates than the host',
+    );
+  }
   const refusal = owner.route(head, run.realIp, match);
   run.noteRoute(match);
   // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
@@ -127,6 +134,14 @@ function misdirected({ certificateOf, port }: ListenerRuntime, { head, peer }: E
   const host = hostOf(head.authority);
   if (host === null || host === '' || host === servername) return false;
   return certificateOf(host) !== certificateOf(servername) && !port.trustedPeers.has(peer.address);
+}
+
+/**
+ * The result of a handshake only counts for hosts with the same settings for client certificates, also for trusted peers. A
+ * client without SNI would gain nothing from a new connection, so it goes on as one without a certificate.
+ */
+function isVerifiedForOthers(tls: PeerTls | undefined, policy: string | undefined): boolean {
+  return tls !== undefined && tls.clientPolicy !== policy && (tls.servername !== '' || tls.certificate !== null);
 }
 
 /** Null if the owner has none; undefined if it is not built. */

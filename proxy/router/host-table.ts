@@ -14,6 +14,8 @@ interface Entry<T> {
 }
 
 export class HostTable<T = unknown> {
+  /** Number of owners with TLS settings of their own. */
+  withTls = 0;
   private readonly entries = new Map<string, Entry<T>>();
   private readonly owners = new HostIndex<OwnerRouter<T>>(byPrecedence);
   /** Owners that only answer challenges. */
@@ -22,6 +24,7 @@ export class HostTable<T = unknown> {
   /** Adds the owner, or replaces the one with the same name. */
   set(owner: OwnerRouter<T>): void {
     this.remove(owner.name);
+    if (owner.content.tls !== undefined) this.withTls++;
     owner.takeChanges();
     const hosts = new Map(owner.hosts().map((host) => [host.key, host]));
     const index = this.indexOf(owner);
@@ -37,6 +40,7 @@ export class HostTable<T = unknown> {
     for (const host of entry.hosts instanceof Map ? entry.hosts.values() : [entry.hosts]) {
       index.remove(host, entry.owner);
     }
+    if (entry.owner.content.tls !== undefined) this.withTls--;
     this.entries.delete(name);
   }
 

@@ -3,6 +3,7 @@
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { forParameter } from './bytes.ts';
+import { clientCertificateVariables } from './client-certificate.ts';
 import type { Variables } from './variables.ts';
 
 export type Getter = (variables: Variables) => string;
@@ -49,6 +50,7 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['ssl_protocol', ({ ctx }) => ctx.peer.tls?.protocol ?? ''],
   ['ssl_cipher', ({ ctx }) => ctx.peer.tls?.cipher ?? ''],
   ['ssl_server_name', ({ ctx }) => ctx.peer.tls?.servername ?? ''],
+  ...clientCertificateVariables,
 ];
 
 const byName = new Map(fixed.flatMap(([names, get]) => names.split(' ').map((name) => [name, get] as const)));

@@ -165,7 +165,8 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
     made.push(claim as unknown as IngressClaim);
   };
   const certified = [...certifiedHosts(spec)].map(([secret, of]) => ({ secret: `${namespace}/${secret}`, hosts: of }));
-  add({ kind: ingresses, key: '', member: ingress, value: { tls: spec.tls.length > 0 } });
+  const needsHttps = spec.tls.length > 0 || (nginx?.route.passthrough ?? 'never') !== 'never';
+  add({ kind: ingresses, key: '', member: ingress, value: { tls: needsHttps } });
   const hosts = hostsOfIngress(spec);
   const [first = null] = [...hosts].flatMap(([host, { claimed }]) => (claimed ? [host] : []));
   // Prefers a host that the certificate is for, so that unrelated owners do not list it.

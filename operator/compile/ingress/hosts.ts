@@ -10,6 +10,7 @@ import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { challengedNamespace } from './challenges.ts';
 import { challengedHost, hostMatches, type IngressHostClaim } from './claims.ts';
+import { hostTlsOf, type HostTlsReading } from './host-tls.ts';
 import { ingressPortCell } from './listeners.ts';
 import { type NginxShare, nginxShares } from './nginx-host.ts';
 import { ingressOrigin, oldestOf, servedMembers } from './order.ts';
@@ -153,6 +154,7 @@ export const ingressOwnerCell: CellKind<Output> = {
     const redirecting = redirects
       ? members.map(({ ingress, redirect }, at) => (redirect ? redirectName(ingress, host) : (rules[at] ?? '')))
       : rules;
+    const { tls, diagnostics } = tlsOf(read, host, members);
     const precedence = { rank: 1, createdAt: '', key: host };
     const units = (['http', 'https'] as const).flatMap((port) => {
       const listener = read.get(ingressPortCell, port);
@@ -161,11 +163,12 @@ export const ingressOwnerCell: CellKind<Output> = {
       if (members[0]?.nginx !== undefined) content.normalizesPaths = true;
       if (challenged !== null) content.challenges = true;
       else if (port === 'https') content.certificates = certificates;
+      if (port === 'https' && tls !== undefined) content.tls = tls;
       const name = `owner/Ingress/${port}/${host}${challenged === null ? '' : '/challenges'}`;
       return [emit('owner', name, content, [first, ...others])];
     });
     const closed = members.flatMap((member) => closedRule(member, host));
-    return { units: [...units, ...closed], diagnostics: [] };
+    return { units: [...units, ...closed], diagnostics };
   },
 };
 
@@ -221,6 +224,12 @@ function closedRule(member: HostMember, host: string): CompiledUnit[] {
 /** The owner only depends on which Ingresses take part. Their content is in their rules. */
 function sourceOf(ingress: string): Source {
   return { origin: ingressOrigin(ingress), inputs: digest(ingress) };
+}
+
+function tlsOf(read: Reader, host: string, members: readonly HostMember[]): HostTlsReading {
+  if (!members.some(({ nginx }) => nginx?.tls === true)) return { tls: undefined, diagnostics: [] };
+  const ingresses = members.map(({ ingress }) => ingress);
+  return hostTlsOf(read, host, ingresses);
 }
 
 function certificatesOf(read: Reader, host: string, members: readonly HostMember[]): string[] {

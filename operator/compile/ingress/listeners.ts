@@ -32,6 +32,14 @@ export const ingressPortCell: CellKind<string | null> = {
   },
 };
 
+/** Whether the HTTPS port asks all clients for certificates. Key: ``. */
+export const portVerifiesClientsCell: CellKind<boolean> = {
+  name: 'ingress-port-verifies-clients',
+  level: 3,
+  same: (before, after) => before === after,
+  compute: (_, read) => (settingsOf(read, String(read.get(ingressOptions, '').https))?.clientAuth ?? 'none') !== 'none',
+};
+
 /** Key: `http` or `https`. */
 export const ingressListenerCell: CellKind<Output> = {
   name: 'ingress-listener',

@@ -2,6 +2,7 @@
 // that the oldest Ingress states for all. Settings only pass between Ingresses of one namespace.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import { hostTlsKeys } from '#operator/nginx/features/client-tls.ts';
 import type { Annotations } from '#operator/nginx/keys.ts';
 import type { Reader } from '../graph.ts';
 import { mayHave } from '../tenancy/hosts.ts';
@@ -19,6 +20,8 @@ interface ForeignSetting {
 
 export interface NginxShare {
   readonly regexp: boolean;
+  /** This Ingress states TLS settings for the host. */
+  readonly tls: boolean;
   readonly aliases: readonly string[];
   /** Keys of the paths of other Ingresses, if a snippet of this one may rewrite a path into them. */
   readonly otherPlaces: readonly string[];
@@ -53,6 +56,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     });
     return {
       regexp,
+      tls: claim.nginx?.settings.some(({ key }) => hostTlsKeys.has(key)) === true,
       aliases,
       otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],
       lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],

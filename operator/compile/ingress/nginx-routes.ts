@@ -90,7 +90,10 @@ export class NginxRoutes {
       const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
       return [...contents, contentOf({ ...root, at: 'spec.defaultBackend', locations })];
     }
-    const answersAll = route.serverSteps.length > 0 || route.snippets?.servesHost === true || www !== undefined;
+    const answersAll =
+      route.serverSteps.length + route.clientSteps.length > 0 ||
+      route.snippets?.servesHost === true ||
+      www !== undefined;
     if (!answersAll || contents.some(({ pathPrefix }) => pathPrefix === '/')) return contents;
     return [...contents, { ...contentOf({ backend: null, at: 'spec', path: '/' }), ...lastMatch }];
   }

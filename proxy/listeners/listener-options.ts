@@ -1,0 +1,47 @@
+// What a listener needs from the thread that opens it.
+
+import type { ListenerContent } from '#proxy/contract/units.ts';
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { ExchangeHandler, Peer } from '#proxy/exchange/exchange.ts';
+import type { ConnectionLimits } from '#proxy/http/limits.ts';
+import type { TunnelEnd } from '#proxy/http/server-context.ts';
+import type { Http2Limits } from '#proxy/http2/limits.ts';
+import type { CidrSet } from '#proxy/primitives/ip.ts';
+import type { AddressPlaces } from './address-places.ts';
+import type { ClientPlaces } from './client-places.ts';
+import type { TlsKit } from './tls-acceptor.ts';
+import type { HostTlsSource } from './tls-dispatcher.ts';
+
+export interface ListenerOptions {
+  readonly content: ListenerContent;
+  readonly handler: ExchangeHandler;
+  readonly limits: ConnectionLimits;
+  readonly http2?: Http2Limits;
+  readonly reusePort: boolean;
+  /** Shared by all threads. Index 0 is the number of open connections of the port. */
+  readonly connections: Int32Array;
+  /** Index in `connections` for this thread, so that its connections can be subtracted if it crashes. */
+  readonly share?: number;
+  /** Required if the port can use https. Handshakes start with the first update(). */
+  readonly tls?: TlsKit;
+  readonly hostTls?: HostTlsSource;
+  /** A malformed request was answered with `cause.status`, without creating an exchange. */
+  readonly onRefused?: (cause: ProxyError, peer: Peer) => void;
+  /** Peers whose connections must start with a PROXY header. Others must not send one. */
+  readonly relays?: CidrSet;
+  /** Peers that forward requests of many clients. */
+  readonly trustedPeers?: CidrSet;
+  /** Connections per client address on all ports. */
+  readonly places?: AddressPlaces;
+  /** Connections of all clients on all ports. */
+  readonly clients?: ClientPlaces;
+  /** Metrics of this thread (figures.ts). */
+  readonly figures?: Int32Array;
+  /** The thread was out of memory for clients and closed a connection with a slow request head. */
+  readonly onHeadDropped?: () => void;
+  /** The same, for a client that had stopped reading its response. */
+  readonly onReaderDropped?: () => void;
+  /** The same, for a connection that used the most memory. */
+  readonly onGreedyEnded?: () => void;
+  readonly onTunnelEnded?: (reason: TunnelEnd) => void;
+}
