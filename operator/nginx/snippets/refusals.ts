@@ -1,13 +1,30 @@
 // In nginx a server snippet applies to all Ingresses of its host. Here the others only inherit what it refuses, so it can
 // neither answer nor divert their requests.
 
-import { isBuiltIn } from '#proxy/variables/text.ts';
+import { isBuiltIn, variablesIn } from '#proxy/variables/text.ts';
 import { blockDirectives, harmless, syntaxes, withoutMeaning } from './directives.ts';
 import { allDirectives, type Directive } from './parser.ts';
 
 /** Empty if the snippet refuses nothing. */
 export function refusalsOf(directives: readonly Directive[]): Directive[] {
-  return allDirectives(directives).some(mayRefuse) ? reduced(directives) : [];
+  const guarded = withLoginsRefused(directives, false);
+  return allDirectives(guarded).some(mayRefuse) ? reduced(guarded) : [];
+}
+
+/** Conditions on these variables choose by what is requested, not by who requests it. */
+const aboutResource =
+  /^((request_)?uri|(http_)?host|scheme|https|server_port|request_method|http_(user_agent|x_forwarded_proto|accept\w*))$/;
+
+/** A redirect that depends on the client may lead to a login. Other Ingresses answer 403 in its place. */
+function withLoginsRefused(directives: readonly Directive[], isAboutClient: boolean): Directive[] {
+  return directives.map((one) => {
+    const { name, args, block } = one;
+    const redirects = name === 'rewrite' && /^(https?:|\$scheme)| (redirect|permanent)$/.test(args.slice(1).join(' '));
+    if (isAboutClient && (redirects || (name === 'return' && !mayRefuse(one))))
+      return { ...one, name: 'return', args: ['403'] };
+    const asks = name === 'if' && variablesIn(args.join(' ')).some((variable) => !aboutResource.test(variable));
+    return { ...one, block: block && withLoginsRefused(block, asks) };
+  });
 }
 
 export function isInheritable(directive: Directive): boolean {
