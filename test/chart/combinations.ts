@@ -38,8 +38,8 @@ export const combinations: Readonly<Record<string, Values>> = {
     externalNames: true,
     tenancy: 'strict',
     references: { configMaps: true },
-    customFilters: { enabled: true },
   },
+  'custom filters': { references: { configMaps: true }, customFilters: { enabled: true } },
   'the class of ingress-nginx': {
     nginxClass: {
       enabled: true,

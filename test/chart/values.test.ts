@@ -17,6 +17,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'ingressClass.controllerValue': 'example.com/controller',
   'ingressPorts.http': 'other',
   'ingressPorts.https': 'others',
+  'nginxClass.config': { hsts: false },
   defaultCertificate: 'default/tls',
   watchNamespaces: ['team'],
   tenancy: 'strict',
@@ -58,6 +59,7 @@ const highPorts = twoMorePorts.slice(2).map((port, index) => ({ ...port, name: i
 const needs: Readonly<Record<string, Json>> = {
   'ingressPorts.http': { proxy: { ports: twoMorePorts } },
   'ingressPorts.https': { proxy: { ports: twoMorePorts } },
+  'customFilters.enabled': { references: { configMaps: true } },
   'proxy.service.enabled': { proxy: { hostPort: { enabled: true } } },
   'proxy.service.healthCheckNodePort': { proxy: { service: { externalTrafficPolicy: 'Local' } } },
   'proxy.serviceAccount.create': { proxy: { serviceAccount: { name: 'own' } } },
