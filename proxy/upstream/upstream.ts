@@ -77,7 +77,7 @@ export interface Forwarder extends Upstream {
   dispose(): void;
 }
 
-export interface ForwarderSettings extends Pick<UpstreamContent, 'retry'> {
+export interface ForwarderSettings extends Pick<UpstreamContent, 'retry' | 'connectTimeout'> {
   readonly title: string;
   /** Milliseconds until a response starts; 0 = any time. */
   readonly timeout: number;

@@ -4,6 +4,7 @@ import { manifest } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 import { grpcProxy } from './filter.ts';
+import { grpcProxySchema } from './schema.ts';
 
 const rest = new AsyncDisposableStack();
 let world: World;
@@ -122,6 +123,14 @@ describe('GRPCProxy behind a GRPCServer of Easegress', () => {
     }
     expect(JSON.stringify(await traceOf('/fuse/First'))).toContain('proxy(serverError');
     expect(JSON.stringify(await traceOf('/fuse/Second'))).toContain('proxy(shortCircuited');
+  });
+
+  it('gives its `connectTimeout` to pools without one', () => {
+    const spec = grpcProxySchema.spec.parse({ connectTimeout: '2s', pools: [{}, { connectTimeout: '1s' }] });
+    expect(grpcProxySchema.pools?.(spec)).toMatchObject([
+      { pool: { connectTimeout: '2s' } },
+      { pool: { connectTimeout: '1s' } },
+    ]);
   });
 
   it('says which fields of a GRPCServer have no effect', () => {

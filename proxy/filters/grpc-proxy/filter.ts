@@ -33,6 +33,7 @@ export const grpcProxy = defineFilter({
           failureCodes: failuresOf([]),
         };
         if (!forwards(pool)) return { ...common, upstream: scope.upstream(`pools[${index}]`), destination: null };
+        const connectTimeout = durationMs(pool.connectTimeout ?? spec.connectTimeout ?? '0s');
         const upstream = scope.forwarder({
           title: `${scope.name}#forward`,
           timeout: 0,
@@ -40,6 +41,7 @@ export const grpcProxy = defineFilter({
           maxIdleConns: 10_240,
           maxIdleConnsPerHost,
           protocol: 'http2',
+          ...(connectTimeout > 0 ? { connectTimeout } : {}),
         });
         forwarders.push(upstream);
         return { ...common, upstream, destination: compileDestination(loadBalance, scope) };

@@ -117,7 +117,7 @@ const spec = z.strictObject({
   ).min(1),
   timeout: durationField('Timeout of a whole call, including its streams. 0 or absent disables it.').optional(),
   borrowTimeout: durationField('Has no effect: calls share connections and do not wait for one.').optional(),
-  connectTimeout: durationField('Has no effect: use `connectTimeout` of a pool.').optional(),
+  connectTimeout: durationField('Default for `connectTimeout` of the pools.').optional(),
   initConnsPerHost: integer('Has no effect: connections are opened when they are needed.', 0, most).default(0),
   maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, most).default(1024),
   mtls: mtlsSchema.optional(),
@@ -132,11 +132,13 @@ export const grpcProxySchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: inactiveFields(spec),
-  pools: ({ pools }) => {
+  pools: ({ pools, connectTimeout }) => {
     let candidates = 0;
     return pools.flatMap((pool, index): PoolUse[] => {
       const role = pool.filter === undefined ? 'main' : `candidate#${candidates++}`;
-      return forwards(pool) ? [] : [{ path: `pools[${index}]`, role, pool: asPool(pool), verifies: true }];
+      return forwards(pool)
+        ? []
+        : [{ path: `pools[${index}]`, role, pool: asPool({ connectTimeout, ...pool }), verifies: true }];
     });
   },
   unlikeEasegress: ({ pools }) =>
