@@ -988,7 +988,7 @@ spec:
                       idleTimeout:
                         type: string
                         maxLength: 64
-                        description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.'
+                        description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.'
                       serviceScheme:
                         type: string
                         description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
@@ -1205,7 +1205,7 @@ spec:
                 connectTimeout:
                   type: string
                   maxLength: 64
-                  description: 'Has no effect: use `connectTimeout` of a pool.'
+                  description: Default for `connectTimeout` of the pools.
                 initConnsPerHost:
                   type: integer
                   description: 'Has no effect: connections are opened when they are needed.'
@@ -2069,7 +2069,7 @@ spec:
                     idleTimeout:
                       type: string
                       maxLength: 64
-                      description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.'
+                      description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.'
                     serviceScheme:
                       type: string
                       description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'

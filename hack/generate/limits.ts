@@ -246,7 +246,7 @@ function connections(): Row[] {
     [
       'idle timeout of tunnels such as WebSockets',
       time(flags.tunnelIdle),
-      '`--tunnel-idle`',
+      '`--tunnel-idle`, `idleTimeout` of a pool',
       'closed; `easegress_tunnels_ended_total{reason="idle"}`',
     ],
     [

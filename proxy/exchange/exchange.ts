@@ -39,6 +39,8 @@ export interface RequestHead {
 }
 
 export interface ResponseHead {
+  /** For 101: the pool has its own idle timeout for the tunnel, which replaces that of the listener. */
+  hasIdleTimeout?: boolean;
   status: number;
   /** Reason phrase, only for HTTP/1.1; `` = the standard one. */
   reason: string;

@@ -141,7 +141,7 @@ export const poolSchema = z
       'Timeout for connecting to a server, including TLS. 0 or absent means 10s.',
     ).optional(),
     idleTimeout: durationField(
-      'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.',
+      'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.',
     ).optional(),
     serviceScheme: z
       .enum(['http', 'https'])

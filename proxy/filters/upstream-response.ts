@@ -12,6 +12,7 @@ export class UpstreamResponse implements PipelineResponse {
   reason: string;
   headers: HeaderList;
   body: Body | null;
+  hasIdleTimeout: boolean;
   /** Headers of a response that some other filter had made, or null. */
   readonly base: HeaderList | null;
 
@@ -20,6 +21,7 @@ export class UpstreamResponse implements PipelineResponse {
     this.reason = head.reason;
     this.headers = base === null ? head.headers : merge(base, head.headers);
     this.body = body;
+    this.hasIdleTimeout = head.hasIdleTimeout === true;
     this.base = base;
   }
 }

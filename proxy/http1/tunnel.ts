@@ -23,10 +23,12 @@ export class TunnelDown {
   due = false;
   readonly farewell: Farewell;
   private readonly follower: FrameFollower | null;
+  private readonly hasOwnTimeout: boolean;
   private moved = 0;
   private looks = 0;
 
   constructor(asked: string, head: ResponseHead) {
+    this.hasOwnTimeout = head.hasIdleTimeout === true;
     this.farewell = farewellOf(asked, head);
     this.follower = this.farewell === 'frames' ? new FrameFollower() : null;
   }
@@ -58,6 +60,7 @@ export class TunnelDown {
    * timeout.
    */
   isIdle(bytes: number): boolean {
+    if (this.hasOwnTimeout) return false;
     if (bytes !== this.moved) this.looks = 0;
     this.moved = bytes;
     return ++this.looks > looksUntilIdle;

@@ -198,6 +198,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isCall(head))))
       this.owner.stalls?.add(this);
     this.owner.selector?.responded(this, this.request, head);
+    if (head.status === 101 && this.owner.limitsStreams) head.hasIdleTimeout = true;
     this.callbacks.head(head, body);
   }
 

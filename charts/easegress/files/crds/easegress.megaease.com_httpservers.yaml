@@ -1393,7 +1393,7 @@ spec:
                                 idleTimeout:
                                   type: string
                                   maxLength: 64
-                                  description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle`, for response bodies only.'
+                                  description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.'
                                 serviceScheme:
                                   type: string
                                   enum:
