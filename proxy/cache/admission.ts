@@ -4,7 +4,7 @@
 import { isEventStream } from '#proxy/exchange/event-stream.ts';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { type Directives, directivesOf, etagOf, membersOf, millisecondsOf, nameOf, noDirectives } from './fields.ts';
+import { type Directives, directivesOf, etagOf, membersOf, millisecondsOf, noDirectives } from './fields.ts';
 import { cacheableByDefault, freshnessOf, type Timing } from './freshness.ts';
 import type { CachePolicy } from './policy.ts';
 import type { StoredResponse } from './records.ts';
@@ -98,7 +98,7 @@ function refusalOf({ status, headers }: ResponseHead, directives: Directives, po
   if (directives.has('no-store') || directivesOf(headers, 'surrogate-control').has('no-store')) return 'no-store';
   // `no-cache="X-Token"` names fields that no other client may get.
   if (directives.has('private') || (directives.get('no-cache') ?? '') !== '') return 'private';
-  if (headers.getAll('set-cookie').some((cookie) => !policy.ignoresCookie(nameOf(cookie)))) return 'set-cookie';
+  if (headers.getAll('set-cookie').some((cookie) => !policy.ignoresCookie(cookie))) return 'set-cookie';
   if (headers.has('age') && millisecondsOf(headers.getAll('age').join(',')) === null) return 'invalid-age';
   return isEventStream(headers) ? 'stream' : null;
 }

@@ -11,6 +11,7 @@ import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
 import { logsIn } from '#proxy/upstream/logins.ts';
 import type { ClientLink, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { noteHit } from './encoded-hits.ts';
 import { Fetch } from './fetch.ts';
 import { type Flight, flightOf } from './flights.ts';
 import { Bypass, type CacheClient, type Forward, type Requester } from './forward.ts';
@@ -92,11 +93,14 @@ class Lookup implements Requester, UpstreamCall {
     this.forward?.cancel(cause);
   }
 
-  serve({ record, body }: Entry, parameters: string, now: number): void {
+  serve(entry: Entry, parameters: string, now: number): void {
+    const { record, body } = entry;
     const headers = new HeaderList(record.names.slice(), record.values.slice());
     headers.checked = record.checked;
     headers.appendValid('Age', String(Math.max(0, Math.floor((now - record.generatedAt) / 1000))));
     const reply = replyTo(this.request, this.facts, { status: record.status, reason: record.reason, headers }, body);
+    if (this.cache.compresses && reply.body !== null && reply.status !== 206)
+      noteHit(reply.body, this.cache.store, entry);
     const left = record.expiresAt - now;
     this.report(left > 0 ? 'cache_hit' : 'cache_stale', reply.headers, `${parameters}; ttl=${Math.floor(left / 1000)}`);
     this.client.respond(reply, reply.body);

@@ -2,6 +2,8 @@
 
 import type { MemoryCacheSpec } from '#proxy/filters/memory-cache-schema.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { nameOf } from './fields.ts';
 
 export interface CachePolicy {
   readonly methods: readonly string[];
@@ -16,17 +18,19 @@ export interface CachePolicy {
   readonly maxWait: number;
   readonly keyHeaders: readonly string[];
   readonly ignoresParameter: ((name: string) => boolean) | null;
-  readonly ignoresCookie: (name: string) => boolean;
+  /** Takes `name=value`, with or without attributes. */
+  readonly ignoresCookie: (cookie: string) => boolean;
   readonly ignoreClientCacheControl: boolean;
   readonly ignoreServerCacheControl: boolean;
   readonly shareAuthenticated: boolean;
 }
 
-/** The gateway's own cookie for sticky sessions, by its default name. */
+/** The gateway's own cookie for sticky sessions, by its default name. Another pool of the host may have set it. */
 const stickyCookie = 'EG_SESSION';
 export const defaultEntryBytes = 4 * 1024 * 1024;
 
-export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number): CachePolicy {
+export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number, upstream?: Upstream): CachePolicy {
+  const isListed = matcherOf([stickyCookie, ...(spec.ignoreCookies ?? [])]);
   const expiration = durationMs(spec.expiration ?? '0s');
   return {
     methods: (spec.methods ?? ['GET', 'HEAD']).filter((method) => method === 'GET' || method === 'HEAD'),
@@ -41,7 +45,7 @@ export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number): CachePo
     maxWait: durationMs(spec.maxWait ?? '10s'),
     keyHeaders: (spec.keyHeaders ?? []).map((name) => name.toLowerCase()),
     ignoresParameter: spec.ignoreQuery === undefined ? null : matcherOf(spec.ignoreQuery),
-    ignoresCookie: matcherOf([stickyCookie, ...(spec.ignoreCookies ?? [])]),
+    ignoresCookie: (cookie) => isListed(nameOf(cookie)) || upstream?.ownsCookie?.(cookie) === true,
     ignoreClientCacheControl: spec.ignoreClientCacheControl ?? false,
     ignoreServerCacheControl: spec.ignoreServerCacheControl ?? false,
     shareAuthenticated: spec.shareAuthenticated ?? false,

@@ -23,10 +23,13 @@ export class PoolCache {
   readonly scope: FilterScope;
   /** Name of the pipeline unit. */
   readonly unit: string;
+  /** The pool has `compression`. */
+  readonly compresses: boolean;
 
-  constructor(spec: MemoryCacheSpec, upstream: Upstream, scope: FilterScope) {
+  constructor(spec: MemoryCacheSpec, upstream: Upstream, scope: FilterScope, compresses: boolean) {
+    this.compresses = compresses;
     this.store = scope.cacheStore();
-    this.policy = policyOf(spec, this.store.maxRecordBytes);
+    this.policy = policyOf(spec, this.store.maxRecordBytes, upstream);
     this.upstream = upstream;
     this.scope = scope;
     this.unit = scope.id.slice(0, -scope.name.length - 1);

@@ -125,7 +125,7 @@ export class CacheRequest {
 
   private cookiesIn(header: string): string[] {
     const cookies = header.split(';').map((cookie) => cookie.trim());
-    return cookies.filter((cookie) => cookie !== '' && !this.policy.ignoresCookie(nameOf(cookie)));
+    return cookies.filter((cookie) => cookie !== '' && !this.policy.ignoresCookie(cookie));
   }
 }
 

@@ -36,6 +36,17 @@ export class CacheStore {
     return this.get(key);
   }
 
+  /** The body of a response in another coding. It only exists among the copies of this thread. */
+  encoded(entry: Entry, coding: string): Buffer | null {
+    const copy = this.copies.get(`${coding}\n${entry.record.key}`);
+    return copy?.slot === entry.slot && copy.serial === entry.serial ? copy.body : null;
+  }
+
+  putEncoded({ slot, serial, record }: Entry, coding: string, body: Buffer): void {
+    const size = bytesPerCopy + 2 * record.key.length + body.buffer.byteLength;
+    this.copies.set(`${coding}\n${record.key}`, { slot, serial, record: null, body }, { size });
+  }
+
   putDirectory(directory: Directory): void {
     this.ring.write(sha256(directory.key), 0, { text: JSON.stringify(directory), body: noBytes });
   }

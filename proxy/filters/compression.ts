@@ -1,6 +1,8 @@
 // Applies the field `compression` of a filter: decides whether and how a response is compressed, and corrects its header
 // fields. This happens when the flow has ended, so later filters and the cache see the body as the server sent it.
 
+import { encodeOnce } from '#proxy/cache/encoded-hits.ts';
+import { notModified } from '#proxy/cache/reply.ts';
 import { CompressedBody, hasEncoderFor } from '#proxy/compression/compressed-body.ts';
 import { compressibleTypes, matchContentTypes } from '#proxy/compression/content-types.ts';
 import { type Coding, negotiate } from '#proxy/compression/negotiate.ts';
@@ -8,7 +10,7 @@ import { isEventStream } from '#proxy/exchange/event-stream.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { adjustValidators } from '#proxy/pipeline/content-fields.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
-import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { wrapResponseBody } from '#proxy/pipeline/transform.ts';
 import type { CompressionSpec } from './compression-schema.ts';
 import { mayCompress } from './gzip.ts';
@@ -40,19 +42,27 @@ export class Compression {
   /** Compresses the response that the client gets, whichever namespace the filter runs in. */
   enable(ctx: RequestContext): void {
     const request = ctx.namespace === defaultNamespace ? ctx.request : ctx.requests.get(defaultNamespace);
-    if (request) ctx.onResponse((response) => this.apply(response, request.headers));
+    if (request) ctx.onResponse((response) => this.apply(response, request));
   }
 
-  private apply(response: PipelineResponse, requestHeaders: HeaderList): void {
+  private apply(response: PipelineResponse, { method, headers: requestHeaders }: PipelineRequest): void {
     const { status, headers, body } = response;
     if (status === 304) return adjustNotModified(headers, requestHeaders);
     if (!this.isEligible(response)) return;
     addVary(headers, 'Accept-Encoding');
     if (body === null || status === 206) return;
+    // Servers that compare ETags as text do not recognize the weak form of their own.
+    if (method === 'GET' && status === 200 && hasCompressedCopy(headers, requestHeaders)) {
+      body.cancel(null);
+      Object.assign(response, notModified(headers));
+      return adjustNotModified(headers, requestHeaders);
+    }
     const coding = this.choose(headers, requestHeaders);
     if (coding === undefined) return;
     const level = this.spec.levels?.[coding] ?? defaultLevels[coding];
-    wrapResponseBody(response, (source) => new CompressedBody(source, coding, level));
+    wrapResponseBody(response, (source) =>
+      encodeOnce(source, `${coding} ${level}`, () => new CompressedBody(source, coding, level)),
+    );
     headers.set('Content-Encoding', coding);
     this.scope.count(coding);
   }
@@ -83,11 +93,15 @@ export class Compression {
   }
 }
 
+function hasCompressedCopy(headers: HeaderList, requestHeaders: HeaderList): boolean {
+  const etag = headers.get('etag');
+  return etag?.startsWith('"') === true && requestHeaders.getAll('if-none-match').join(',').includes(`W/${etag}`);
+}
+
 /** A 304 updates the fields of the response that the client has stored, so it must agree with them (RFC 9110 15.4.5). */
 function adjustNotModified(headers: HeaderList, requestHeaders: HeaderList): void {
   const etag = headers.get('etag');
-  const stored = requestHeaders.getAll('if-none-match').join(',');
-  const compressed = etag !== undefined && stored.includes(`W/${etag}`);
+  const compressed = hasCompressedCopy(headers, requestHeaders);
   if (compressed) adjustValidators(headers, 'weaken');
   // A strong ETag means that the client has the original bytes, which suit any Accept-Encoding.
   if (compressed || (headers.has('vary') && etag?.startsWith('"') !== true)) addVary(headers, 'Accept-Encoding');

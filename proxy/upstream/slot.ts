@@ -3,6 +3,7 @@
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { PoolRate } from './pool-rate.ts';
+import { isOwnCookie } from './sticky.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
@@ -18,6 +19,10 @@ export class UpstreamSlot implements Upstream {
 
   get title(): string {
     return this.current?.title ?? this.name;
+  }
+
+  ownsCookie(pair: string): boolean {
+    return isOwnCookie(this.current?.content.sticky, pair);
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {

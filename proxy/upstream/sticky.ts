@@ -16,6 +16,8 @@ const keyAttempts = 64;
 const digestForm = /^[0-9a-f]{16}$/;
 /** Other values are never sent back to the client. */
 const keyForm = /^[\w.|-]{1,128}$/;
+/** The values that the gateway makes: digests, or a random key. */
+const ownForm = /^(?:[0-9a-f]{16}(?:\.[0-9a-f]{16})*|[0-9a-f]{9,13})(?:;|$)/;
 
 interface Servers<T> {
   readonly all: readonly T[];
@@ -70,6 +72,12 @@ export class StickySessions<T extends NamedTarget> {
     }
     return this.attributes;
   }
+}
+
+/** The name is not enough, because people also give this cookie the name of their application's login cookie. */
+export function isOwnCookie(spec: StickyContent | undefined, pair: string): boolean {
+  if (spec === undefined || spec.holds === 'application') return false;
+  return pair.startsWith(`${spec.cookie}=`) && ownForm.test(pair.slice(spec.cookie.length + 1));
 }
 
 function byName<T extends NamedTarget>({ changeOnFailure }: StickyContent, { all, usable }: Servers<T>): Assignment<T> {

@@ -53,7 +53,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly title: string;
   readonly deadlines: DeadlineQueue | null;
   private readonly queues: UpstreamQueues;
-  private readonly content: UpstreamContent;
+  readonly content: UpstreamContent;
   private readonly kit: UpstreamKit;
   private readonly budget: IdleBudget;
   /** Few have many; a table for each of ten thousand upstreams would be larger than what is in it. */

@@ -68,6 +68,8 @@ export interface UpstreamCall {
 export interface Upstream {
   readonly name: string;
   readonly title: string;
+  /** Whether `name=value` is a cookie that the gateway has set for sticky sessions of this pool. */
+  ownsCookie?(pair: string): boolean;
   /** Callbacks may be called before send() returns. */
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall;
 }

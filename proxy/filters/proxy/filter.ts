@@ -27,7 +27,9 @@ export const proxy = defineFilter({
         upstream: scope.upstream(`pools[${index}]`),
         takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
         failureCodes: failuresOf(failureCodes),
-        cache: memoryCache && new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope),
+        cache:
+          memoryCache &&
+          new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope, compression !== undefined),
         compression: compression && new Compression(compression, scope),
       }),
     );
