@@ -98,6 +98,10 @@ export class Keys {
     return this.parsed(key, (text) => (pattern.test(text) ? text : null), expected);
   }
 
+  line(key: string): string | undefined {
+    return this.matching(key, /^[\t\P{Cc}]{1,4096}$/u, 'one line of at most 4,096 characters');
+  }
+
   /** In any letter case. */
   choice<const T extends string>(key: string, choices: readonly T[]): T | undefined {
     const find = (text: string): T | null => choices.find((one) => one.toLowerCase() === text.toLowerCase()) ?? null;
@@ -108,8 +112,25 @@ export class Keys {
     return this.parsed(key, parseFlag, '`"true"` or `"false"`');
   }
 
+  /** A protection that is on by default. ingress-nginx leaves it on for `off` and `no`, so these must not turn it off here. */
+  safeguard(key: string): boolean | undefined {
+    const value = this.flag(key);
+    if (value !== false || /^(0|f|F|false|False|FALSE)$/.test(this.text(key) ?? '')) return value;
+    this.judge(
+      key,
+      'invalid',
+      `is ${quoted(this.text(key) ?? '')}, which ingress-nginx ignores too; write \`"false"\``,
+      false,
+    );
+    return undefined;
+  }
+
   count(key: string): number | undefined {
     return this.parsed(key, parseCount, 'a whole number');
+  }
+
+  integer(key: string): number | undefined {
+    return this.parsed(key, (text) => (/^-\d{1,15}$/.test(text) ? Number(text) : parseCount(text)), 'a whole number');
   }
 
   /** In bytes. */

@@ -30,7 +30,7 @@ export function unknownVariableIn(keys: Keys, text: string): string | undefined 
 
 /** A value with variables, on one line. */
 export function textWithVariables(keys: Keys, key: string): string | undefined {
-  const text = keys.matching(key, /^.{1,4096}$/, 'one line of at most 4,096 characters');
+  const text = keys.line(key);
   const unknown = unknownVariableIn(keys, text ?? '');
   if (unknown === undefined) return text;
   keys.judge(

@@ -63,7 +63,6 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   [/^use-http2$/, differs('ports with TLS always offer HTTP/2'), true],
   [/^server-tokens$/, differs('the gateway does not name its version'), false],
   [/^generate-request-id$/, differs('requests always get an ID'), true],
-  [/^ignore-invalid-headers$/, differs('requests with invalid header names get 400')],
   [/^compute-full-forwarded-for$/, differs('X-Forwarded-For keeps the addresses that trusted peers have sent'), true],
   [/^forwarded-(host|for-proxy-protocol)-header$/, unsupported('only the standard forwarding headers are used')],
   [/^(enable-ocsp|ssl-early-data)$/, unsupported('clients connect without this TLS extension'), false],

@@ -5,6 +5,7 @@ import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
 import { unitKinds } from '#proxy/contract/units.ts';
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { ingressPrefix } from '#operator/resources/ingress-annotations.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
@@ -63,6 +64,38 @@ const other = fc.oneof(
 );
 const object = fc.oneof({ weight: 4, arbitrary: ingress }, { weight: 2, arbitrary: other });
 
+const nginxKeys = fc.constantFrom<Record<string, string>>(
+  { canary: 'true', 'canary-weight': '10' },
+  { canary: 'true', 'canary-by-header': 'x' },
+  { 'server-alias': 'b.a.io,c.io' },
+  { 'server-alias': 'a.io,*.a.io,c.io' },
+  { 'from-to-www-redirect': 'true' },
+  { 'app-root': '/x' },
+  { 'app-root': '/y' },
+  { 'use-regex': 'true' },
+  { 'default-backend': 't' },
+  { 'auth-tls-secret': 'n/c' },
+  { 'auth-type': 'basic', 'auth-secret': 'c' },
+  { 'ssl-passthrough': 'true' },
+  { 'ssl-ciphers': 'ECDHE-RSA-AES128-GCM-SHA256' },
+  { 'server-snippet': 'location /x { deny all; }' },
+  { 'server-snippet': 'rewrite ^/xy /x last;' },
+);
+// All have one rule in common, so that canaries find a stable Ingress and settings of a host meet.
+const nginxIngress = fc
+  .tuple(ingress, fc.array(nginxKeys, { maxLength: 2 }), fc.constantFrom('a.io', 'a.io', 'www.a.io'), backend)
+  .map(([one, groups, host, to]): RawObject => {
+    const common = { host, http: { paths: [{ path: '/x', pathType: 'Prefix', backend: to }] } };
+    const keys = groups.flatMap((group) => Object.entries(group));
+    return {
+      ...one,
+      spec: { ...one.spec, rules: [common, ...(one.spec['rules'] as unknown[]).slice(1)] },
+      annotations: Object.fromEntries(keys.map(([key, value]) => [nginxPrefix + key, value])),
+    };
+  });
+const nginxObject = fc.oneof({ weight: 3, arbitrary: nginxIngress }, { weight: 1, arbitrary: object });
+const nginx = { className: 'nginx', classless: true, snippets: true, config: {} };
+
 function compiled(objects: readonly RawObject[], change: Partial<IngressOptions> = {}): Compiler {
   const compiler = createCompiler({ portMode: 'files', ingress: { ...ingressOfFiles, ...change } });
   compiler.update(objects.map((one) => ({ type: 'upsert', object: one })));
@@ -75,12 +108,19 @@ function bytes(compiler: Compiler): string {
 }
 
 describe('Ingresses', () => {
-  it('give after any history what one update with the objects that are left gives, in any order', () => {
-    const step = fc.tuple(object, fc.boolean());
+  it.each([
+    { kind: 'plain', step: fc.tuple(object, fc.boolean()), first: [], options: {} },
+    {
+      kind: 'ingress-nginx',
+      step: fc.tuple(nginxObject, fc.constantFrom(false, false, true)),
+      first: around,
+      options: { nginx },
+    },
+  ])('compile to the same result incrementally and at once, in any order: $kind', ({ step, first, options }) => {
     fc.assert(
       fc.property(fc.array(fc.array(step, { maxLength: 3 }), { maxLength: 8 }), (batches) => {
-        const compiler = createCompiler();
-        const left = new Map<string, RawObject>();
+        const compiler = compiled(first, options);
+        const left = new Map<string, RawObject>(first.map((one) => [keyOf(one), one]));
         for (const batch of batches) {
           compiler.update(
             batch.map(([one, gone]) => {
@@ -91,7 +131,7 @@ describe('Ingresses', () => {
           );
         }
         const rest = structuredClone([...left.values()]);
-        expect(bytes(compiler)).toBe(bytes(compiled(rest.toReversed())));
+        expect(bytes(compiler)).toBe(bytes(compiled(rest.toReversed(), options)));
         for (const { unit } of compiler.units().values()) {
           expect(unitKinds[unit.kind].content.parse(unit.content)).toEqual(unit.content);
           if (unit.kind === 'owner') {

@@ -25,6 +25,13 @@ describe('verdicts on annotations of ingress-nginx', () => {
     [{ 'whitelist-source-ranges': '10.0.0.1' }, 'ForeignProtection', 'the nearest is `whitelist-source-range`'],
     [{ 'custom-headers': 'absent' }, 'ValueNotFound', 'ConfigMap default/absent does not exist'],
     [{ 'custom-headers': 'other/headers' }, 'CrossNamespaceReference', 'create a ReferenceGrant'],
+    [{ 'allowlist-source-range': '' }, 'InvalidAnnotation', 'is empty'],
+    [{ 'whitelist-source-range': '' }, 'AnnotationWithoutMeaning', 'its value is empty'],
+    [{ 'ssl-redirect': 'off' }, 'AnnotationNotApplied', 'ingress-nginx ignores too'],
+    [{ 'enable-global-auth': 'no' }, 'AnnotationNotApplied', 'ingress-nginx ignores too'],
+    [{ 'limit-rps': '-1' }, 'AnnotationsWork', 'limit-rps works'],
+    [{ 'proxy-set-headers': 'a' }, 'AnnotationWithoutMeaning', 'no such annotation'],
+    [{ 'limit-req-status-code': '429' }, 'AnnotationWithoutMeaning', 'no such annotation'],
     [{ canary: 'true' }, 'CanaryNotServed', 'no stable Ingress in this namespace has Prefix / of b'],
   ])('%j gives %s', (keys, code, text) => {
     expect(findings(nginxIngress('b', keys)).find((line) => line.startsWith(code))).toContain(text);

@@ -29,8 +29,9 @@ export const lastMatch: Match = { pathRegexp: '^', pathLength: 0 };
 export function readPath(path: IngressPath, translation: Translation, hostHasRegexps: boolean): PathReading {
   const text = path.path;
   if (hostHasRegexps) return readPattern(path, translation);
-  if (!translation.isNginxClass || path.specific !== true || text === '/') return { matches: [plainMatch(path)] };
+  if (!translation.isNginxClass || path.type === 'Exact' || text === '/') return { matches: [plainMatch(path)] };
   if (text.endsWith('/')) return { matches: [plainMatch(path)], folder: text.slice(0, -1) };
+  if (path.specific !== true) return { matches: [plainMatch(path)] };
   // ImplementationSpecific is a prefix of characters there, so `/a` also matches `/ab`.
   return { matches: [{ pathRegexp: `^${quoteRegexp(text.slice(0, longestLiteral))}`, pathLength: text.length }] };
 }

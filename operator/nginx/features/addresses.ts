@@ -27,6 +27,10 @@ export const addresses: Feature = {
     const [newer, older] = ['allowlist-source-range', 'whitelist-source-range'];
     const key = keys.has(newer) || keys.text(older) === undefined ? newer : older;
     if (key === newer) keys.unused([older], `\`${newer}\` takes precedence`);
+    // A template that renders no addresses must not open the paths. ingress-nginx only overlooks the older name, if it is ``.
+    const isBlank = !keys.has(newer) && !keys.has(older) && (newer in keys.stated || Boolean(keys.stated[older]));
+    if (isBlank)
+      keys.judge(newer in keys.stated ? newer : older, 'invalid', 'is empty; list the allowed addresses or networks');
     const allowed = keys.networks(key);
     if (allowed !== undefined && !allAddresses.every((network) => allowed.includes(network))) {
       route.addressRules.push({ allow: true, networks: allowed }, { allow: false, networks: allAddresses });

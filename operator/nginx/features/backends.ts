@@ -124,11 +124,11 @@ function readRetries(keys: Keys, route: Route, readMs: number): void {
   route.pool['timeLimiterPolicy'] = 'all-attempts';
 }
 
-const mirrorTarget = /^(https?:\/\/([\w.-]{1,253})(?::\d{1,5})?(?:\/[\w.~-]+)*)\/?(\$request_uri)?$/;
+const mirrorTarget = /^(https?:\/\/([\w.-]{1,253})(?::[1-9]\d{0,4})?(?:\/[\w.~-]+)*)\/?(\$request_uri)?$/;
 
 function readMirror(keys: Keys, route: Route): void {
   const parse = (text: string): string[] | null =>
-    URL.canParse(text.replace('$', '/')) ? mirrorTarget.exec(text) : null;
+    text.length <= 2048 && URL.canParse(text.replace('$', '/')) ? mirrorTarget.exec(text) : null;
   const [, url, host, rest] =
     keys.parsed('mirror-target', parse, 'a URL such as `https://test.example$request_uri`') ?? [];
   if (url === undefined) return keys.unused(['mirror-request-body', 'mirror-host'], 'it needs `mirror-target`');

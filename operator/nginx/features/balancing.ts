@@ -86,9 +86,9 @@ const hashSources: readonly (readonly [variable: RegExp, source: string])[] = [
   [/^(?:host|(?:best_)?http_host|server_name)$/, 'host'],
   [/^(?:document_)?uri$/, 'path'],
   [/^request_uri$/, 'uri'],
-  [/^http_(\w+)$/, 'header'],
-  [/^cookie_(\w+)$/, 'cookie'],
-  [/^arg_(\w+)$/, 'query'],
+  [/^http_(\w{1,256})$/, 'header'],
+  [/^cookie_(\w{1,256})$/, 'cookie'],
+  [/^arg_(\w{1,256})$/, 'query'],
 ];
 
 function readHashKey(keys: Keys): Fields[] {

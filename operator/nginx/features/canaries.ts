@@ -73,7 +73,7 @@ function headerSteps(keys: Keys): Step[] {
     return [];
   }
   const value = `\${http_${header}}`;
-  const equals = keys.matching(exact, /^.{1,4096}$/, 'one line of at most 4,096 characters');
+  const equals = keys.line(exact);
   if (equals !== undefined) {
     keys.unused([pattern], `\`${exact}\` takes precedence`);
     return [toCanary({ value, equals: literal(equals) })];

@@ -52,7 +52,7 @@ function headersOf(keys: Keys): Action[] {
     'Allow-Methods': names('cors-allow-methods', /^[a-z,\s]{1,8192}$/i) ?? defaultMethods,
     'Allow-Headers': names('cors-allow-headers', /^[\w,\s-]{1,8192}$/) ?? defaultHeaders,
     'Expose-Headers': names('cors-expose-headers', /^[\w*,\s-]{1,8192}$/),
-    'Max-Age': String(keys.count('cors-max-age') ?? 1_728_000),
+    'Max-Age': String(keys.integer('cors-max-age') ?? 1_728_000),
   };
   return Object.entries(values).flatMap(([name, value]) =>
     value === undefined ? [] : [responseHeader(`Access-Control-${name}`, value)],

@@ -26,7 +26,7 @@ const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TR
 type Prefix = 'auth' | 'global-auth';
 
 export function readExternalAuth(keys: Keys): FilterFields | null {
-  const usesGlobal = keys.flag('enable-global-auth') !== false && keys.text('global-auth-url') !== undefined;
+  const usesGlobal = keys.safeguard('enable-global-auth') !== false && keys.text('global-auth-url') !== undefined;
   if (keys.has('auth-url')) return filterOf(keys, 'auth');
   keys.unused([...globalAuthKeys, 'auth-proxy-set-headers'], 'it needs `auth-url`');
   return usesGlobal ? filterOf(keys, 'global-auth') : null;
@@ -124,6 +124,8 @@ function cacheOf(keys: Keys, prefix: Prefix): Fields {
   return durations === null ? {} : { cache: { key, durations } };
 }
 
+const longestCacheMs = 24 * 86_400_000;
+
 /** Entries of `proxy_cache_valid`, of which the first one for a status counts. */
 function parseDurations(text: string): Record<string, string> | null {
   const durations: Record<string, string> = {};
@@ -132,7 +134,8 @@ function parseDurations(text: string): Record<string, string> | null {
     const ms = /[a-z]$/i.test(time) ? parseTime(time) : null;
     if (ms === null) return null;
     if ('any' in durations) continue;
-    for (const code of (codes.trim() || '200').split(/\s+/)) if (!/^[15]/.test(code)) durations[code] ??= `${ms}ms`;
+    for (const code of (codes.trim() || '200').split(/\s+/))
+      if (!/^[15]/.test(code)) durations[code] ??= `${Math.min(ms, longestCacheMs)}ms`;
   }
   return durations;
 }

@@ -14,7 +14,7 @@ export const headers: Feature = {
   keys: {
     'upstream-vhost': works(),
     'custom-headers': works('needs `references.configMaps: true` in the chart', { names: 'ConfigMap' }),
-    'proxy-redirect-from': works('', { global: true }),
+    'proxy-redirect-from': works('changes `Location`, but not `Refresh`', { global: true }),
     'proxy-redirect-to': works('', { global: true }),
     'proxy-cookie-domain': works('', { global: true }),
     'proxy-cookie-path': works('', { global: true }),
@@ -29,6 +29,7 @@ export const headers: Feature = {
     'hide-headers': '',
     'allow-backend-server-header': 'false',
     'enable-underscores-in-headers': 'false',
+    'ignore-invalid-headers': 'true',
     'proxy-add-original-uri-header': 'false',
   },
   read(keys, route) {
@@ -48,15 +49,25 @@ export const headers: Feature = {
     for (const attribute of ['domain', 'path'] as const) {
       const key = `proxy-cookie-${attribute}`;
       const [from = '', to] =
-        keys.matching(key, /^(off|\S+\s+\S+)$/, '`off`, or the old and the new value')?.split(/\s+/) ?? [];
+        keys.matching(key, /^(off|\S{1,1024}\s+\S{1,1024})$/, '`off`, or the old and the new value')?.split(/\s+/) ??
+        [];
       if (to !== undefined) addReplacement(keys, key, route, cookieReplacement(attribute, from, to));
     }
   },
 };
 
 function readDefaults(keys: Keys, route: Route): void {
-  // Many servers read `X_User` as `X-User`, so such a header could stand in for one that the gateway sets.
-  if (keys.flag('enable-underscores-in-headers') !== true) route.steps.unshift({ do: [requestHeader('*_*', '')] });
+  // Many servers read `X_User` and `X.User` as `X-User`, so such a header could stand in for one that the gateway sets.
+  const ambiguous = [
+    ...(keys.flag('enable-underscores-in-headers') === true ? [] : [requestHeader('*_*', '')]),
+    requestHeader('*.*', ''),
+  ];
+  if (keys.flag('ignore-invalid-headers') !== false) route.steps.unshift({ do: ambiguous });
+  // A backend that ends strings at NUL would read `/admin%00` as `/admin`, which another Ingress may protect.
+  route.steps.unshift({
+    when: [{ value: '$uri', matches: '\0' }],
+    do: [{ respond: { status: 400, reason: 'the path contains a NUL byte' } }],
+  });
   route.requestHeaders.push(
     requestHeader('X-Real-IP', '$remote_addr'),
     requestHeader('X-Forwarded-Scheme', '$scheme'),
@@ -80,8 +91,8 @@ function readDefaults(keys: Keys, route: Route): void {
 }
 
 function readRedirect(keys: Keys, route: Route): void {
-  const from = keys.text('proxy-redirect-from') ?? 'off';
-  const to = keys.text('proxy-redirect-to') ?? 'off';
+  const from = keys.line('proxy-redirect-from') ?? 'off';
+  const to = keys.line('proxy-redirect-to') ?? 'off';
   if (from === 'off' || from === 'default')
     return keys.unused(['proxy-redirect-to'], 'it needs a URL in `proxy-redirect-from`');
   if (to === 'off') return keys.unused(['proxy-redirect-from'], 'it needs `proxy-redirect-to`');

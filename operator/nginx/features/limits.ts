@@ -36,11 +36,11 @@ export const limits: Feature = {
     };
     const multiplier = keys.count('limit-burst-multiplier') ?? 5;
     for (const [key, limitRefreshPeriod] of Object.entries({ 'limit-rps': '1s', 'limit-rpm': '1m' })) {
-      const limitForPeriod = Math.min(keys.count(key) ?? 0, highest);
+      const limitForPeriod = Math.min(keys.integer(key) ?? 0, highest);
       const burst = Math.min(limitForPeriod * multiplier, highest);
       if (limitForPeriod > 0) add(key, 'limit-req-status-code', { limitForPeriod, limitRefreshPeriod, burst });
     }
-    const maxConcurrent = Math.min(keys.count('limit-connections') ?? 0, highest);
+    const maxConcurrent = Math.min(keys.integer('limit-connections') ?? 0, highest);
     if (maxConcurrent > 0)
       add('limit-connections', 'limit-conn-status-code', { maxConcurrent, limitForPeriod: 1_000_000_000 });
     readBandwidth(keys, route);
@@ -52,7 +52,7 @@ const highest = 1_000_000;
 function readBandwidth(keys: Keys, route: Route): void {
   if (keys.flag('proxy-buffering') !== true)
     return keys.unused(['limit-rate', 'limit-rate-after'], 'it needs `proxy-buffering: "on"`');
-  const bytesPerSecond = (keys.count('limit-rate') ?? 0) * 1024;
+  const bytesPerSecond = (keys.integer('limit-rate') ?? 0) * 1024;
   const after = (keys.count('limit-rate-after') ?? 0) * 1024;
   if (bytesPerSecond > 0)
     route.beforeProxy.push({ name: 'limit-rate', kind: 'BandwidthLimiter', bytesPerSecond, after });

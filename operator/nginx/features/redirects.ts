@@ -44,7 +44,7 @@ function readRewrite(keys: Keys, route: Route): void {
 }
 
 function readHttps(keys: Keys, route: Route): void {
-  const wanted = keys.flag('ssl-redirect');
+  const wanted = keys.safeguard('ssl-redirect');
   const forced = keys.flag('force-ssl-redirect') === true;
   route.httpsRedirect = forced ? 'always' : (wanted ?? null);
   if (forced && wanted === false) keys.unused(['ssl-redirect'], '`force-ssl-redirect` takes precedence');

@@ -107,10 +107,11 @@ function writerOf(name: string, append: boolean): (headers: HeaderList, value: s
 /** `parts`: the texts between the stars of a name. */
 function removerOf(parts: readonly string[]): (headers: HeaderList) => void {
   const hasLetters = /[a-z]/.test(parts.join(''));
+  const required = hasLetters ? '' : (parts.find((part) => part !== '') ?? '');
   return (headers) => {
     for (let at = headers.length - 1; at >= 0; at--) {
       const name = headers.names[at] ?? '';
-      if (!matchesParts(hasLetters ? name.toLowerCase() : name, parts)) continue;
+      if (!name.includes(required) || !matchesParts(hasLetters ? name.toLowerCase() : name, parts)) continue;
       const lower = name.toLowerCase();
       if (!ownHeaders.test(lower)) headers.delete(lower);
     }
