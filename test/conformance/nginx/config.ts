@@ -1,0 +1,241 @@
+// The nginx.conf that ingress-nginx would make of the sites, with its default options. It shares no code with operator/nginx:
+// values go into directives as they are, so nginx itself decides what they mean. Its Lua balancer is replaced by fixed ports.
+
+import type { Site, SiteIngress, Texts } from './sites.ts';
+
+export interface Setup {
+  readonly folder: string;
+  readonly modules: readonly string[];
+  readonly http: number;
+  readonly https: number;
+  /** Ports by the name of the Service. */
+  readonly services: Readonly<Record<string, number>>;
+}
+
+export function nginxConfig(sites: readonly Site[], setup: Setup): string {
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
+  return `${setup.modules.map((file) => `load_module ${file};`).join('\n')}
+    daemon off; master_process off; pid nginx.pid; events {}
+    http {
+      ${temporary.map((name) => `${name}_temp_path ${setup.folder}/${name};`).join('\n')}
+      access_log off; port_in_redirect off; default_type text/html; more_clear_headers Server; limit_req_status 503;
+      ssl_certificate tls.crt; ssl_certificate_key tls.key;
+      map $http_x_request_id $req_id { default $http_x_request_id; "" $request_id; }
+      map $https $hsts { on "max-age=31536000; includeSubDomains"; }
+      server { ${listen(setup)} return 404; }
+      ${sites.map((site) => server(site, setup)).join('\n')}
+    }`;
+}
+
+function listen({ http, https }: Setup): string {
+  return `listen 127.0.0.1:${http}; listen 127.0.0.1:${https} ssl;`;
+}
+
+/** The directives, with the value in place of `%`; nothing without a value. */
+function given(value: string | undefined, directives: string): string {
+  return value === undefined ? '' : directives.replaceAll('%', () => value);
+}
+
+function items(list: string | undefined): string[] {
+  return list?.split(',').map((item) => item.trim()) ?? [];
+}
+
+interface Location {
+  readonly path: string;
+  readonly exact: boolean;
+  readonly service: string;
+  readonly keys: Texts;
+}
+
+function isExpression({ keys, path }: Location): boolean {
+  return keys['use-regex'] === 'true' || (keys['rewrite-target'] ?? path) !== path;
+}
+
+function locationsOf({ keys, paths }: SiteIngress): Location[] {
+  return Object.entries(paths).flatMap(([text, service]) => {
+    const one = { path: text.replace(/^[=~]/, ''), exact: text.startsWith('='), service, keys };
+    if (!text.startsWith('/') || text === '/' || isExpression(one)) return [one];
+    const below = { ...one, path: text.replace(/\/?$/, '/') };
+    return `=${text}` in paths ? [below] : [below, { ...one, exact: true }];
+  });
+}
+
+function server(site: Site, setup: Setup): string {
+  const { host } = site;
+  const stable = site.ingresses.filter(({ keys }) => keys['canary'] !== 'true');
+  const first = (key: string): string | undefined => stable.find(({ keys }) => key in keys)?.keys[key];
+  const locations = stable.flatMap(locationsOf);
+  if (!locations.some(({ path, exact }) => path === '/' && !exact)) {
+    // The default location of a host has the annotations of its oldest Ingress.
+    locations.push({ path: '/', exact: false, service: '', keys: stable[0]?.keys ?? {} });
+  }
+  const hasExpressions = locations.some(isExpression);
+  const blocks = locations
+    .toSorted((a, b) => b.path.length - a.path.length || (a.path > b.path ? -1 : 1))
+    .map((one, id) => {
+      const match = hasExpressions ? `~* "^${one.path}"` : `${one.exact ? '=' : ''} "${one.path}"`;
+      return `${internalLocations(one.keys, id, setup)} location ${match} { ${location(one, id, { site, setup })} }`;
+    });
+  const www = `server { ${listen(setup)} server_name www.${host};
+    set_by_lua_block $rest { return (ngx.var.request_uri:gsub("/$", "")) } return 308 $scheme://${host}$rest; }`;
+  return `${given(first('from-to-www-redirect'), www)}
+    ${given(first('limit-rpm'), `limit_req_zone $binary_remote_addr zone=${host}:1m rate=%r/m;`)}
+    server {
+      ${listen(setup)} server_name ${host} ${items(first('server-alias')).join(' ')};
+      ${first('server-snippet') ?? ''}
+      ${given(first('app-root'), 'if ($uri = /) { return 302 $scheme://$http_host%; }')}
+      ${blocks.join('\n')}
+    }`;
+}
+
+function requestHeaders(headers: Texts): string {
+  return Object.entries(headers)
+    .map(([name, value]) => `proxy_set_header ${name} "${value}";`)
+    .join('\n');
+}
+
+const forwarded = {
+  'X-Request-ID': '$req_id',
+  'X-Real-IP': '$remote_addr',
+  'X-Forwarded-For': '$remote_addr',
+  'X-Forwarded-Host': '$http_host',
+  'X-Forwarded-Port': '$public_port',
+  'X-Forwarded-Proto': '$scheme',
+  'X-Forwarded-Scheme': '$scheme',
+  'X-Scheme': '$scheme',
+  'X-Original-Forwarded-For': '$http_x_forwarded_for',
+  'X-Original-Forwarded-Host': '$http_x_forwarded_host',
+  Proxy: '',
+};
+
+function location(
+  { path, service, keys }: Location,
+  id: number,
+  { site, setup }: { site: Site; setup: Setup },
+): string {
+  const target = keys['rewrite-target'] === path ? undefined : keys['rewrite-target'];
+  const needsTls = keys['force-ssl-redirect'] === 'true' || (site.tls === true && keys['ssl-redirect'] !== 'false');
+  const burst = Number(keys['limit-rpm']) * Number(keys['limit-burst-multiplier'] ?? 5);
+  const port = setup.services[service];
+  const proxy = `proxy_pass http://127.0.0.1:$chosen;`;
+  return `set $namespace default; set $ingress_name ${site.host}-0; set $service_name "${service}"; set $service_port http;
+    set_by_lua_block $public_port { return ngx.var.https == "on" and 443 or 80 }
+    set_by_lua_block $chosen { ${canary(site, setup)} return ${port ?? 0} }
+    header_filter_by_lua_block { if ngx.var.hsts ~= "" then ngx.header.strict_transport_security = ngx.var.hsts end }
+    ${needsTls ? toHttps : ''}
+    ${access(keys, id)}
+    ${cors(keys)}
+    ${given(keys['limit-rpm'], `limit_req zone=${site.host} burst=${burst} nodelay;`)}
+    client_max_body_size ${keys['proxy-body-size'] ?? '1m'};
+    ${requestHeaders({ Host: keys['upstream-vhost'] ?? '$http_host', ...forwarded })}
+    proxy_http_version 1.1; proxy_buffering off; proxy_read_timeout ${keys['proxy-read-timeout'] ?? 60}s;
+    proxy_cookie_domain ${keys['proxy-cookie-domain'] ?? 'off'}; proxy_cookie_path ${keys['proxy-cookie-path'] ?? 'off'};
+    ${keys['configuration-snippet'] ?? ''}
+    ${given(keys['custom-http-errors'], 'proxy_intercept_errors on;')}
+    ${items(keys['custom-http-errors'])
+      .map((code) => `error_page ${code} = @error_${id}_${code};`)
+      .join('\n')}
+    ${given(keys['temporal-redirect'], `return ${keys['temporal-redirect-code'] ?? 302} %;`)}
+    ${given(keys['permanent-redirect'], `return ${keys['permanent-redirect-code'] ?? 301} %;`)}
+    ${given(target, `rewrite "(?i)${path}" % break;`)}
+    ${target === undefined ? '' : given(keys['x-forwarded-prefix'], 'proxy_set_header X-Forwarded-Prefix "%";')}
+    ${port === undefined ? `content_by_lua_block { ngx.exit(${service === '' ? 404 : 503}) }` : proxy}
+    proxy_redirect ${keys['proxy-redirect-from'] ?? 'off'} ${keys['proxy-redirect-to'] ?? ''};`;
+}
+
+const toHttps = `rewrite_by_lua_block {
+  if ngx.var.scheme == "http" then ngx.redirect("https://" .. ngx.var.host .. ngx.var.request_uri:gsub("/$", ""), 308) end
+}`;
+
+/** Lua that returns the port of the canary for its requests. Weights are 0 or 100. */
+function canary({ ingresses }: Site, { services }: Setup): string {
+  const { keys } = ingresses.find((one) => one.keys['canary'] === 'true') ?? {};
+  if (keys === undefined) return '';
+  const [yes, no] = [`then return ${services['other']} end`, `then return ${services['app']} end`];
+  const header = `(ngx.var["http_${keys['canary-by-header']?.replaceAll('-', '_')}"] or "")`;
+  const switched = `if % == "always" ${yes} if % == "never" ${no}`;
+  return [
+    given(keys['canary-by-header-value'], `if ${header} == "%" ${yes}`) ||
+      given(keys['canary-by-header-pattern'], `if ngx.re.find(${header}, "%") ${yes}`) ||
+      given(header, switched),
+    given(`ngx.var["cookie_${keys['canary-by-cookie']}"]`, switched),
+    given(keys['canary-weight'], `if % == 100 ${yes}`),
+  ].join('\n');
+}
+
+function access(keys: Texts, id: number): string {
+  return [
+    ...items(keys['denylist-source-range']).map((network) => `deny ${network};`),
+    ...items(keys['whitelist-source-range']).map((network) => `allow ${network};`),
+    given(keys['whitelist-source-range'], 'deny all;'),
+    given(keys['satisfy'], 'satisfy %;'),
+    given(keys['auth-type'], `auth_basic "${keys['auth-realm'] ?? ''}"; auth_basic_user_file users;`),
+    given(keys['auth-type'], 'proxy_set_header Authorization "";'),
+    given(keys['auth-url'], `auth_request /_auth_${id}; auth_request_set $auth_cookie $upstream_http_set_cookie;`),
+    given(keys['auth-url'], 'add_header Set-Cookie $auth_cookie;'),
+    ...items(keys['auth-response-headers']).map(
+      (name, n) =>
+        `auth_request_set $h${n} $upstream_http_${name.replaceAll('-', '_')}; proxy_set_header ${name} $h${n};`,
+    ),
+    given(keys['auth-signin'], `set_escape_uri $escaped_request_uri $request_uri; error_page 401 = @signin_${id};`),
+  ].join('\n');
+}
+
+function internalLocations(keys: Texts, id: number, { services }: Setup): string {
+  const check = requestHeaders({
+    'Content-Length': '',
+    'X-Original-URL': '$scheme://$http_host$request_uri',
+    'X-Original-Method': '$request_method',
+  });
+  const back = keys['auth-signin']?.includes('rd=') === true ? '' : '?rd=$scheme://$http_host$escaped_request_uri';
+  const errors = items(keys['custom-http-errors']).map((code) => {
+    const headers = requestHeaders({
+      'X-Code': code,
+      'X-Format': '$http_accept',
+      'X-Original-URI': '$request_uri',
+      'X-Namespace': '$namespace',
+      'X-Ingress-Name': '$ingress_name',
+      'X-Service-Name': '$service_name',
+      'X-Service-Port': '$service_port',
+      'X-Request-ID': '$req_id',
+      'X-Forwarded-For': '$remote_addr',
+      Host: '$http_host',
+    });
+    const port = services[keys['default-backend'] ?? ''];
+    return `location @error_${id}_${code} { ${headers} rewrite (.*) / break; proxy_pass http://127.0.0.1:${port}; }`;
+  });
+  return [
+    given(
+      keys['auth-url'],
+      `location = /_auth_${id} { internal; proxy_pass_request_body off; ${check} set $target "%"; proxy_pass $target; }`,
+    ),
+    given(
+      keys['auth-signin'],
+      `location @signin_${id} { add_header Set-Cookie $auth_cookie; ${cors(keys)} return 302 %${back}; }`,
+    ),
+    ...errors,
+  ].join('\n');
+}
+
+function cors(keys: Texts): string {
+  if (keys['enable-cors'] !== 'true') return '';
+  const origins = items(keys['cors-allow-origin']).map((one) =>
+    one.replaceAll('.', '\\.').replace('*', '[A-Za-z0-9-]+'),
+  );
+  const headers = Object.entries({
+    'Allow-Origin': origins.length === 0 ? '*' : '$http_origin',
+    'Allow-Credentials': keys['cors-allow-credentials'] === 'false' ? undefined : 'true',
+    'Allow-Methods': keys['cors-allow-methods'] ?? 'GET, PUT, POST, DELETE, PATCH, OPTIONS',
+    'Allow-Headers':
+      keys['cors-allow-headers'] ??
+      'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization',
+    'Expose-Headers': keys['cors-expose-headers'],
+    'Max-Age': keys['cors-max-age'] ?? '1728000',
+  })
+    .map(([name, value]) => given(value, `more_set_headers "Access-Control-${name}: %";`))
+    .join('\n');
+  return `${origins.length === 0 ? 'set $cors yes;' : `if ($http_origin ~* "(${origins.join('|')})$") { set $cors yes; }`}
+    if ($request_method = OPTIONS) { set $cors "$cors preflight"; }
+    if ($cors = yes) { ${headers} }
+    if ($cors = "yes preflight") { ${headers} return 204; }`;
+}

@@ -1,0 +1,56 @@
+// Where the gateway differs from ingress-nginx, and why. docs/nginx-differences.md describes those that users can notice.
+
+export interface Difference {
+  /** Matches `host request # field: value of nginx => value of the gateway`. */
+  readonly lines: RegExp;
+  /** How many requests show it; `many` for those that concern all requests to a backend. */
+  readonly requests: number | 'many';
+  readonly reason: string;
+}
+
+const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
+  [
+    'many',
+    /# (request via|response via|request forwarded): none =>/,
+    'the gateway adds Via (RFC 9110) and Forwarded (RFC 7239)',
+  ],
+  ['many', /# request x-request-id: [\da-f]{32} => [\da-f]{16}-\w+$/, 'request IDs have another format'],
+  [1, /# request x-request-id: mine => [\da-f]{16}-/, 'only trusted peers may choose the request ID'],
+  [
+    5,
+    /# request x-original-forwarded-(for|host):/,
+    'forwarding headers of untrusted clients are not copied to other names',
+  ],
+  [3, /# request x-forwarded-port: 80 => 8080$/, 'X-Forwarded-Port is the port that the client asked for'],
+  [2, /Reply-X-Accel-.* # (target|response x-accel-\w+):/, 'X-Accel-* headers are passed on, not obeyed'],
+  [1, /^replies .* # response refresh:/, 'proxy-redirect-from only changes Location'],
+  [1, /^exact \/a\/b # status: 301 => 200$/, 'an Exact path with a trailing slash does not claim the path without it'],
+  [2, /^ahead .* # status: 200 => 503$/, 'look-ahead cannot be matched in linear time'],
+  [1, /^bare \/a # status: 500 => 200$/, 'a rewrite to an empty path gives /'],
+  [1, /# target: \/x => \/x\?$/, 'a rewrite keeps an empty query'],
+  [3, /: (\S+%0D) => \1%0Ay$/, 'a dot in an expression also matches a line feed, so the path is not cut off'],
+  [4, /^(query|away|captured) .* => \S+(x%3Bv=1|x%3Fy|%7Bx%7D|b%20c)$/, 'groups are always escaped in URLs'],
+  [7, /^(names|forced|secure) .* # response location: (\S+) => \2\/$/, 'redirects keep a trailing slash'],
+  [
+    3,
+    /^(secure \/|partly \/b) .*# (status: 30[18] => 404|response strict-transport-security: .* => none)$/,
+    'annotations do not apply to requests that no path matches',
+  ],
+  [
+    4,
+    /^pages .*(404|503) # request x-(forwarded-\w+|real-ip|scheme): none/,
+    'the Service for error pages gets forwarding headers too',
+  ],
+  [24, /^cors .* # response vary: none => Origin$/, 'caches must know that a response depends on the origin'],
+  [1, /^plain TRACE \/ # response allow: none/, 'status 405 needs Allow (RFC 9110)'],
+  [
+    18,
+    /# response www-authenticate: (.*) => \1, charset="UTF-8"$/,
+    'the challenge names the encoding of passwords (RFC 7617)',
+  ],
+  [6, /# request x-auth-user: none => ann$/, 'the backend is told who has logged in'],
+  [2, /^signin .* # response www-authenticate: Bearer => none$/, 'a redirect needs no challenge'],
+  [2, /^limited .* # response (retry-after|x-eg-rate-limiter): none/, 'limited clients are told when to retry'],
+];
+
+export const differences = rows.map(([requests, lines, reason]): Difference => ({ requests, lines, reason }));

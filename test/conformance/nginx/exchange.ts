@@ -1,0 +1,80 @@
+// The client and the backends of the comparison. An outcome is a flat record, so that each difference has a name.
+
+import { once } from 'node:events';
+import http, { type IncomingMessage, type ServerResponse } from 'node:http';
+import https from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import type { Texts } from './sites.ts';
+
+/** These describe a connection or the wording of an error page. */
+const notCompared = /^(connection|keep-alive|date|content-length|content-type|transfer-encoding|received)$/;
+
+function fieldsOf(side: string, { headers }: IncomingMessage): Texts {
+  const compared = Object.entries(headers).filter(([name]) => !notCompared.test(name));
+  return Object.fromEntries(compared.map(([name, value]) => [`${side} ${name}`, String(value)]));
+}
+
+export async function outcomeOf(ports: { http: number; https: number }, host: string, text: string): Promise<Texts> {
+  const [line = '', ...fields] = text.split(' | ');
+  const [path, method = 'GET'] = line.split(' ').toReversed();
+  const stated = Object.fromEntries(fields.map((field) => field.split(': '))) as Texts;
+  const { ':from': localAddress, ':scheme': scheme, ':bytes': bytes = '0', ...headers } = stated;
+  const options = {
+    host: '127.0.0.1',
+    localAddress,
+    path,
+    method,
+    agent: false,
+    headers: { Host: host, ...headers },
+    signal: AbortSignal.timeout(30_000),
+  };
+  const request =
+    scheme === 'https'
+      ? https.request({ ...options, port: ports.https, servername: host, rejectUnauthorized: false })
+      : http.request({ ...options, port: ports.http });
+  // Sending a body that was refused may fail after the response.
+  request.on('error', () => {}).end(Buffer.alloc(Number(bytes)));
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  response.resume();
+  const received = JSON.parse(String(response.headers['received'] ?? '{}')) as Texts;
+  return { status: String(response.statusCode), ...fieldsOf('response', response), ...received };
+}
+
+export async function startBackend(name: string): Promise<AsyncDisposable & { readonly port: number }> {
+  const server = http.createServer((request, response) => {
+    if (name === 'auth') authenticate(request, response);
+    else answer(name, request, response).catch(() => response.destroy());
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    port: (server.address() as AddressInfo).port,
+    async [Symbol.asyncDispose]() {
+      server.close().closeAllConnections();
+      await once(server, 'close');
+    },
+  };
+}
+
+async function answer(service: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { method, url: target, headers } = request;
+  const bytes = String((await buffer(request)).length);
+  if (headers['want-status'] === 'none') return;
+  for (const [name, value = ''] of Object.entries(headers)) {
+    // `/file` is the target of an internal redirect, which must not be repeated.
+    if (name.startsWith('reply-') && target !== '/file') response.setHeader(name.slice('reply-'.length), value);
+  }
+  const received = JSON.stringify({ service, method, target, bytes, ...fieldsOf('request', request) });
+  response.writeHead(Number(headers['want-status'] ?? 200), { received }).end();
+}
+
+function authenticate({ method, url, headers }: IncomingMessage, response: ServerResponse): void {
+  const user = [method, url, headers['x-original-method'], headers['x-original-url']].join(' ');
+  response
+    .writeHead(Number(headers['auth-status'] ?? 401), {
+      'x-user': user,
+      'set-cookie': 'session=1',
+      'www-authenticate': 'Bearer',
+    })
+    .end();
+}
