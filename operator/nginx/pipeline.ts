@@ -124,8 +124,15 @@ function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Ste
   return [{ when: [{ value: '$host', equals: www.from }], do: [{ respond: { status, location } }] }];
 }
 
+/** A backend that ends strings at NUL would read `/admin%00` as `/admin`, which another Ingress may protect. */
+const nulRefusal: Step = {
+  when: [{ value: '$uri', matches: '\0' }],
+  do: [{ respond: { status: 400, reason: 'the path contains a NUL byte' } }],
+};
+
 function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
   const all: Step[] = [{ do: route.responseHeaders }];
+  if (route.refusesNul) all.push(nulRefusal);
   if (folder !== undefined) {
     const respond = { status: 301, location: '$uri/$is_args$args' };
     all.push({ when: [{ value: '$uri', equals: literal(folder) }], do: [{ respond }] });

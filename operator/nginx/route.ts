@@ -39,6 +39,8 @@ export interface Route {
   serverSteps: Step[];
   /** They apply to all responses from here on. */
   responseHeaders: Action[];
+  /** Paths with a NUL byte get 400. Unlike a refusal in `steps`, this does not make the route a restricted one. */
+  refusesNul: boolean;
   steps: Step[];
   /** Comes after `steps`, and is skipped if one of them gives a result. */
   redirect: Action | null;
@@ -87,6 +89,7 @@ export function emptyRoute(): Route {
     entrance: [],
     serverSteps: [],
     responseHeaders: [],
+    refusesNul: false,
     steps: [],
     redirect: null,
     rewriteTarget: '',

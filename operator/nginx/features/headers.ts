@@ -63,11 +63,7 @@ function readDefaults(keys: Keys, route: Route): void {
     requestHeader('*.*', ''),
   ];
   if (keys.flag('ignore-invalid-headers') !== false) route.steps.unshift({ do: ambiguous });
-  // A backend that ends strings at NUL would read `/admin%00` as `/admin`, which another Ingress may protect.
-  route.steps.unshift({
-    when: [{ value: '$uri', matches: '\0' }],
-    do: [{ respond: { status: 400, reason: 'the path contains a NUL byte' } }],
-  });
+  route.refusesNul = true;
   route.requestHeaders.push(
     requestHeader('X-Real-IP', '$remote_addr'),
     requestHeader('X-Forwarded-Scheme', '$scheme'),
