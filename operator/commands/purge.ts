@@ -22,6 +22,7 @@ import { durationField, durationMs } from '#proxy/primitives/duration.ts';
 import { readSettings, SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, flagsOf, sorted } from './arguments.ts';
 import { purgeInCluster } from './purge-cluster.ts';
+import { debugUrl } from './read-debug.ts';
 import type { Terminal } from './terminal.ts';
 
 export const purgeSettings = z.strictObject({
@@ -117,8 +118,7 @@ async function purgeLocally(
   address: string,
   { object, purge, timeout }: { readonly object: ObjectKey; readonly purge: Purge; readonly timeout: number },
 ): Promise<Receipt> {
-  const base = /^https?:\/\//.test(address) ? address : `http://${address.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`;
-  const url = URL.parse('/debug/purge', base);
+  const url = URL.parse('/debug/purge', debugUrl(address));
   if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
   url.search = new URLSearchParams({ ...object, purge: JSON.stringify(purge) }).toString();
   const response = await fetch(url, { method: 'POST', signal: AbortSignal.timeout(timeout) }).catch((error: Error) => {

@@ -92,7 +92,7 @@ const patienceMs = 5_000;
 const longestPage = 256 * 1024 * 1024;
 
 export async function readOperator(address: string): Promise<OperatorPages> {
-  const base = baseOf(address);
+  const base = debugUrl(address);
   const [sessions, statuses] = await Promise.all([page(base, 'sessions'), page(base, 'status')]);
   const [others, led, files, figures] = await Promise.all(
     ['replicas', 'leader', 'files', 'figures'].map((name) => page(base, name, null)),
@@ -105,13 +105,16 @@ export async function readOperator(address: string): Promise<OperatorPages> {
 
 /** The live states from the operator that knows most proxies. Null if all operators are too old to have them. */
 export async function readStates(addresses: readonly string[]): Promise<StatesPage | null> {
-  const pages = await Promise.all(addresses.map((address) => page(baseOf(address), 'states', null)));
+  const pages = await Promise.all(addresses.map((address) => page(debugUrl(address), 'states', null)));
   const known = pages.flatMap((one) => statesPage.safeParse(one).data ?? []);
   return known.toSorted((a, b) => b.proxies - a.proxies)[0] ?? null;
 }
 
-function baseOf(address: string): string {
-  return /^https?:\/\//.test(address) ? address.replace(/\/+$/, '') : `http://${address}`;
+/** A port alone means loopback. In a URL, the number would be read as an IPv4 address. */
+export function debugUrl(address: string): string {
+  return /^https?:\/\//.test(address)
+    ? address.replace(/\/+$/, '')
+    : `http://${address.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`;
 }
 
 /** `absent`: instead of a page that an operator without other replicas does not have. */
