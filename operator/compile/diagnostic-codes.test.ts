@@ -1,5 +1,4 @@
-// Every finding that the operator can give has been seen: in a golden case, or, where a file could not become objects or
-// an edit was refused, in a test of that.
+// Every finding that the operator can give has been seen: in a golden case, or in a test of the code that reports it.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +13,8 @@ const seen = [
     .filter((file) => file.endsWith('.test.ts'))
     .map((file) => join(sources, file)),
   join(import.meta.dirname, 'ingress/nginx-findings.test.ts'),
+  join(import.meta.dirname, '../resources/ingress-annotations.test.ts'),
+  join(import.meta.dirname, '../../proxy/filters/cors-adaptor/filter.test.ts'),
   join(import.meta.dirname, '../admission/edit-judge.test.ts'),
 ]
   .map((file) => readFileSync(file, 'utf8'))

@@ -7,7 +7,7 @@
 // Go's meaning.
 
 import { RE2JS } from 're2js';
-import { simpleRegexp } from './simple-regexp.ts';
+import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
 
 /** Longer patterns are refused: the automaton grows with them. */
 export const maxPatternLength = 4096;
@@ -195,7 +195,7 @@ class LinearRegexp implements Regexp {
       case 'whole':
         return text === this.literal;
       case 'none':
-        if (this.simple === null) return this.engine(text.length).test(text);
+        if (this.simple === null || !isSimpleText(text)) return this.engine(text.length).test(text);
         spend(text.length * this.size);
         return this.simple.test(text);
       default:
@@ -263,7 +263,7 @@ class LinearRegexp implements Regexp {
   }
 
   groups(text: string): readonly (string | undefined)[] | null {
-    if (this.simple !== null) {
+    if (this.simple !== null && isSimpleText(text)) {
       spend(text.length * this.size);
       return this.simple.exec(text);
     }

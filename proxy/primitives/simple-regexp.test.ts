@@ -1,6 +1,7 @@
 import { RE2JS } from 're2js';
 import { describe, expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
+import { beginEffort, compile } from './regexp.ts';
 import { simpleRegexp } from './simple-regexp.ts';
 
 function re2(pattern: string): RE2JS | null {
@@ -36,12 +37,17 @@ describe('simple regular expressions', () => {
       const slow = re2(pattern);
       const fast = slow === null ? null : simpleRegexp(pattern);
       if (slow === null || fast === null) return;
+      beginEffort();
       for (const text of samples) {
         const matcher = slow.matcher(text);
         const expected = matcher.find()
           ? Array.from({ length: matcher.groupCount() + 1 }, (_, group) => matcher.group(group) ?? '')
           : undefined;
-        expect(fast.exec(text)?.map((group: string | undefined) => group ?? '')).toEqual(expected);
+        expect(
+          compile(pattern)
+            .groups(text)
+            ?.map((group) => group ?? ''),
+        ).toEqual(expected);
       }
     });
     fc.assert(property, { numRuns: 3000 });

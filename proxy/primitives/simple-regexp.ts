@@ -36,3 +36,10 @@ export function simpleRegexp(pattern: string): RegExp | null {
   if (choices > mostChoices || repetitions > (isAnchored ? 1 : 0)) return null;
   return new RegExp(source, source === pattern ? 'su' : 'isu');
 }
+
+const surrogate = /[\ud800-\udfff]/;
+
+/** V8 misses matches such as `[^/]$` on characters beyond U+FFFF, so texts with those are left to re2js. */
+export function isSimpleText(text: string): boolean {
+  return !surrogate.test(text);
+}
