@@ -1,7 +1,7 @@
-// One request on its way through one or several flows: its messages by namespace, what the log wants to know, and
-// where the flow stands. The request path makes one Context per request, the pipeline moves it, filters see it as
-// RequestContext. All fields exist from the start, so that contexts keep one shape; what few requests need (named
-// namespaces, tags, data) is made when it is asked for.
+// The state of one request across its flows: messages by namespace, log data and the position in the flow. The request
+// path creates one Context per request, the pipeline advances it, and filters see it as RequestContext. All fields
+// exist from the start so that contexts keep one shape. Rarely used parts (named namespaces, tags, data) are created on
+// demand.
 //
 // A node that answers later holds the token that defer() gave it. The context knows the one token that counts now; any
 // other is void: that of a former node, one that was used, and that of a request whose client has left.
@@ -38,7 +38,7 @@ export interface RunningFlow {
 /** What a context needs of the exchange it stands for. */
 export type ContextOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
-/** Bounds on what one request may leave in the log: tags, and characters of one. */
+/** Limits on a request's log tags: their number, and the characters in each. */
 const maxTags = 32;
 const maxTagLength = 512;
 
@@ -57,7 +57,7 @@ export class Context implements RequestContext {
   arrival: Arrival | null = null;
   namespace: string = defaultNamespace;
   aborted: ProxyError | null = null;
-  /** Why the answer is not the upstream's; the last fail() counts. */
+  /** Why the response did not come from the upstream; the last fail() wins. */
   failure: ProxyError | null = null;
   variables: object | null = null;
   isLogged = true;
@@ -78,7 +78,7 @@ export class Context implements RequestContext {
   private dataFields: Record<string, unknown> | null = null;
   private closed = false;
 
-  // Where the flow stands. Written by the pipeline only.
+  // The position in the flow. Only the pipeline writes it.
   flow: RunningFlow | null = null;
   node = 0;
   /** The flow ended with a result that `jumpIf` does not map. */
@@ -282,13 +282,13 @@ export class Context implements RequestContext {
     try {
       return listener?.aborted(cause) ?? 'aborted';
     } catch {
-      // Nobody can be answered any more, and the flow ends in any case.
+      // No response can be sent any more, and the flow ends anyway.
       misuse.failures++;
       return 'aborted';
     }
   }
 
-  /** The answer in namespace DEFAULT, whatever namespace is active. */
+  /** The response in namespace DEFAULT, whichever namespace is active. */
   get answer(): PipelineResponse | null {
     return this.defaultResponse;
   }
@@ -305,9 +305,9 @@ export class Context implements RequestContext {
   }
 
   /**
-   * The request is over. Hands out the answer, whose body now belongs to the caller, and cancels every other body;
-   * what a filter sets from now on is cancelled at once. The client's own request body stays: an upstream may still
-   * be reading it, and its listener cancels it in the end.
+   * Ends the request. Returns the response, whose body now belongs to the caller, and cancels all other bodies,
+   * including any that a filter sets later. The client's request body is exempt: an upstream may still be reading it,
+   * and the listener cancels it in the end.
    */
   close(cause: ProxyError | null): PipelineResponse | null {
     const { defaultResponse, namedRequests, namedResponses } = this;

@@ -23,7 +23,7 @@ export interface PipelineRequest extends RequestHead {
   body: Body | null;
   /** Raw bytes of the client after an accepted upgrade; only in namespace DEFAULT. */
   tunnel: Body | null;
-  /** performance.now() when the time is over that the client gives a gRPC call; absent = none was stated. */
+  /** The client's deadline for a gRPC call, on the performance.now() clock; absent if it set none. */
   deadline?: number | undefined;
   /** The JSON Web Token of this request, once a filter has verified it. */
   verifiedToken?: string | undefined;
@@ -40,7 +40,7 @@ export interface UpstreamNote {
   readonly title: string;
   /** `host:port`, `` when none was chosen. */
   readonly endpoint: string;
-  /** Status that it answered, 0 when no head came. */
+  /** The response status, or 0 if no head arrived. */
   readonly status: number;
   /** Until the head, or the failure. */
   readonly durationMs: number;
@@ -96,15 +96,18 @@ export interface RequestContext {
   readonly startedAt: number;
   /** The trace that the client's request belongs to, as its headers say now; null without one. */
   readonly traceContext: TraceContext | null;
-  /** Null while the client is there. */
+  /** Null while the client is connected. */
   readonly aborted: ProxyError | null;
   /** Text for the access log's tags. */
   addTag(text: string): void;
-  /** Tells of a call to an upstream that is over; not of one that the client's abort cut short. */
+  /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote): void;
   /** Remembers why the answer is not the upstream's; the access log names its layer. Null withdraws it. */
   fail(error: ProxyError | null): void;
-  /** Runs once, in reverse order of registration, before the head goes to the client, also for the gateway's own answers. */
+  /**
+   * Runs once, in reverse order of registration, before the head goes to the client. Also runs for responses that the
+   * gateway generates.
+   */
   onResponse(fn: (response: PipelineResponse) => void): void;
   /** Runs once when the response or tunnel has ended, or the client has left. `fn` must not throw. */
   onDone(fn: () => void): void;
@@ -118,7 +121,7 @@ export interface RequestContext {
    * pipeline has finished.
    */
   keepBody(request: PipelineRequest): void;
-  /** Interim answers of an upstream go to the client from here. */
+  /** Forwards an upstream's interim response to the client. */
   inform(status: number, headers: HeaderList): void;
 }
 

@@ -2,8 +2,8 @@
 // empty result goes on, a mapped result jumps forward, any other result ends the flow. Nothing here knows a kind of
 // filter, and no promise is made unless a filter returns one.
 //
-// Instances are counted, not generations: whoever makes one holds it, each request holds it while it runs, and the
-// last release() disposes the filters that no newer instance carries on.
+// Instances are reference-counted. The creator holds one reference and so does each running request. The last release()
+// disposes the filters that no newer instance reuses.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -46,7 +46,7 @@ export class PipelineInstance implements RunningFlow {
   readonly hash: string;
   readonly identifies: boolean;
   readonly caches: boolean;
-  /** For the instance that comes after this one. */
+  /** Exposed so that the next instance can reuse them. */
   readonly filters: readonly HeldFilter[];
   private readonly nodes: readonly FlowNode[];
   private readonly now: () => number;
@@ -90,7 +90,7 @@ export class PipelineInstance implements RunningFlow {
     return this.filters.some(({ instance }) => instance.connects === true);
   }
 
-  /** How many hold it; 0 = disposed. */
+  /** The reference count; 0 = disposed. */
   get uses(): number {
     return this.holders;
   }
@@ -141,7 +141,7 @@ export class PipelineInstance implements RunningFlow {
     return ctx.aborted === null ? null : ctx.endDeferred(ctx.aborted);
   }
 
-  /** Records the node that `ctx` stands at and says where to go on. */
+  /** Records the current node of `ctx` and returns the index of the next one. */
   private leave(ctx: Context, result: string): number {
     const { node: index } = ctx;
     const node = this.nodes[index] as FlowNode;

@@ -7,19 +7,19 @@ import { requestOver } from '#proxy/exchange/body-size.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';
 
-/** `limit` < 0 = none. True when the body says itself that it is too long. */
+/** True if the declared length exceeds `limit`. A negative limit disables the check. */
 export function declaredOver(body: Body | null, limit: number): boolean {
   return body !== null && limit >= 0 && body.length > limit;
 }
 
-/** True when only counting can tell. */
+/** True if the limit can only be enforced by counting bytes. */
 export function needsCounting(body: Body | null, limit: number): body is Body {
   return body !== null && limit >= 0 && body.length < 0;
 }
 
 export interface BodyLimit {
   readonly bytes: number;
-  /** Told once, after the source was cancelled and before the receiver learns of it. */
+  /** Called once, after the source is cancelled and before the receiver is notified. */
   readonly exceeded?: (error: ProxyError) => void;
 }
 
