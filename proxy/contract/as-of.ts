@@ -1,6 +1,5 @@
-// How recent the objects are that an operator's units come from. Hashes of views have no order, but the API server's
-// versions have one within a kind: by them a proxy notices that a replica of the operator has seen less than another
-// which it was connected to before.
+// How recent the objects behind an operator's units are. View hashes have no order, but resource versions are ordered
+// within a kind. A proxy uses them to detect that an operator replica lags behind the one it was connected to before.
 //
 //   seen    how far a replica has followed each kind: it has all changes up to there
 //   holds   the last change that is in what it sends
@@ -8,14 +7,14 @@
 import { z } from 'zod';
 
 export const asOf = z.object({
-  /** Versions of two clusters mean nothing to each other. */
+  /** Versions from different clusters are not comparable. */
   cluster: z.string().max(128),
   /** By kind; where namespaces are watched one by one, by `kind/namespace`. */
   versions: z.record(z.string(), z.string()),
 });
 export type AsOf = z.infer<typeof asOf>;
 
-/** Whether a replica that has `seen` that may lack something of what we have. */
+/** Whether a replica at `seen` may be missing changes that the proxy already has. */
 export function isOlder(seen: AsOf, has: AsOf | null): boolean {
   if (has === null || has.cluster !== seen.cluster) return false;
   return Object.entries(seen.versions).some(([kind, version]) => isBefore(version, has.versions[kind] ?? ''));
@@ -31,7 +30,7 @@ export function joined(has: AsOf | null, next: AsOf): AsOf {
   return { cluster: next.cluster, versions };
 }
 
-/** Decimal numbers, as etcd's are; of anything else nobody can say. */
+/** Compares decimal numbers, as etcd uses them. Other formats have no known order. */
 function isBefore(a: string, b: string): boolean {
   if (!/^[1-9]\d*$/.test(a) || !/^[1-9]\d*$/.test(b)) return false;
   return a.length === b.length ? a < b : a.length < b.length;

@@ -1,13 +1,13 @@
-// Messages on a byte stream: a 4-byte big-endian length and that many bytes of JSON, in both directions. Used by both
-// ends of the push stream. It survives any split of the bytes, refuses what is over the bound before it is there, and
-// hands out only what fits the schema of its direction. It knows nothing of sockets.
+// Message framing for both ends of the push stream: a 4-byte big-endian length, then that many bytes of JSON. The
+// decoder handles any chunking, rejects an oversized message before its payload arrives, and returns only messages that
+// match the schema for their direction. It does not depend on sockets.
 
 import type { z } from 'zod';
 import { maxMessageBytes } from './messages.ts';
 
 const lengthBytes = 4;
 
-/** The bytes cannot be understood: the stream they came from is of no further use. */
+/** The bytes cannot be decoded, and the stream is no longer usable. */
 export class FramingError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
@@ -15,7 +15,7 @@ export class FramingError extends Error {
   }
 }
 
-/** Throws when the message is over the bound: whoever builds messages splits them. */
+/** Throws if the message exceeds the size limit. Splitting it is the caller's job. */
 export function encodeMessage(message: { readonly type: string }): Buffer {
   const text = JSON.stringify(message);
   const size = Buffer.byteLength(text);
@@ -26,7 +26,7 @@ export function encodeMessage(message: { readonly type: string }): Buffer {
   return bytes;
 }
 
-/** A decoder keeps no more than that between messages, unless it is told to. */
+/** Default limit on the bytes that a decoder keeps allocated between messages. */
 const usuallyKept = 64 * 1024;
 
 export class MessageDecoder<T> {
@@ -38,7 +38,7 @@ export class MessageDecoder<T> {
   private start = 0;
   private end = 0;
 
-  /** `kept`: bytes of memory that stay allocated, for who gets many long messages. */
+  /** `kept` is the number of bytes that stay allocated. Raise it for a stream with many large messages. */
   constructor(schema: z.ZodType<T>, limit = maxMessageBytes, kept = usuallyKept) {
     this.schema = schema;
     this.limit = limit;
@@ -65,7 +65,7 @@ export class MessageDecoder<T> {
     return messages;
   }
 
-  /** Into memory that is used again: chunks that wait for the end of their message would be garbage all at once. */
+  /** Copies into a reused buffer. Chunks kept until the end of their message would all become garbage at once. */
   private append(chunk: Buffer): void {
     const size = this.end - this.start;
     if (this.end + chunk.length > this.bytes.length) {

@@ -12,7 +12,7 @@ export function unitHash(kind: UnitKind, name: string, content: unknown, origins
   return measureUnit(kind, name, content, origins).hash;
 }
 
-/** Also how many bytes the unit has as JSON, which is as long as the text that is hashed, but for names and the hash. */
+/** Also returns the unit's JSON size in bytes: the length of the hashed text, apart from names and the hash. */
 export function measureUnit(...parts: [kind: UnitKind, name: string, content: unknown, origins: readonly Origin[]]): {
   readonly hash: string;
   readonly bytes: number;
@@ -39,7 +39,7 @@ export class ViewVersion {
     this.count--;
   }
 
-  /** Of the units of both, which have none in common. */
+  /** The version of the union of two disjoint sets of units. */
   with(other: ViewVersion): ViewVersion {
     const both = new ViewVersion();
     both.sum = this.sum + other.sum;

@@ -25,15 +25,15 @@ import { asOf } from './as-of.ts';
  * docs/push-protocol.md; one that is on main is not extended, because proxies that speak it may be running.
  */
 export const protocolVersion = { major: 1, minor: 12 } as const;
-/** Minor version from which on a proxy understands `tickets`. */
+/** The first minor version that supports `tickets`. */
 export const ticketsSince = 1;
 /** The same for units over `maxUnitBytes`. */
 export const largeUnitsSince = 3;
 /** The same for `fleet` and `ask`. */
 export const fleetSince = 4;
-/** Where the stream is, by POST over TLS, with `authorization: Bearer <token>`. */
+/** A proxy opens the stream with a POST to this path over TLS, with `authorization: Bearer <token>`. */
 export const streamPath = '/easegress.push.v1/stream';
-/** Name in an operator's certificate; proxies ask for it, by whatever address they come. */
+/** The name in an operator's certificate. Proxies expect it whichever address they connect to. */
 export const operatorName = 'easegress-operator';
 export const maxMessageBytes = 1024 * 1024;
 /** Of a unit as JSON; the rest is for the message's own fields, `asOf` among them. */
@@ -78,7 +78,7 @@ const diagnosticShape = z.object({
   message: z.string(),
 });
 
-/** What a message names is short, or whoever reads it could not answer in one of its own. */
+/** Names are bounded so that a reply which quotes them still fits in a message. */
 const nameText = z.string().max(2048);
 const versionText = z.string().max(256);
 
@@ -90,13 +90,13 @@ export const toOperator = z.discriminatedUnion('type', [
     type: z.literal('hello'),
     protocol: z.object({ major: z.number().int(), minor: z.number().int() }),
     build: z.string(),
-    /** What the proxy calls itself; only for logs. Identity is what the verifier says. */
+    /** The proxy's self-reported name, for logs only. Its identity comes from the verifier. */
     proxy: z.string(),
     /** Version of the view it has, `` = none. */
     version: versionText,
     /**
-     * ViewVersion over its whole table, live units included, `` = not told. Equal digests mean equal tables, so that a
-     * proxy which kept everything, live units too, need not send its table.
+     * ViewVersion of the proxy's whole table, including live units; `` = not reported. Equal digests mean equal tables,
+     * so a proxy that still has every unit need not send its table.
      */
     digest: versionText.default(''),
     unitKinds: z.array(z.string()),
@@ -122,13 +122,13 @@ export const toProxy = z.discriminatedUnion('type', [
     protocol: z.object({ major: z.number().int(), minor: z.number().int() }),
     build: z.string(),
     session: z.string(),
-    /** How far it has seen; absent = it cannot be behind another. */
+    /** The resource versions that the operator has seen; absent if it cannot lag behind another replica. */
     asOf: asOf.optional(),
   }),
   z.object({ type: z.literal('needTable') }),
   /**
-   * Opens a change from `base` (`` = from nothing or from the table sent) to `version`. One with many removes is opened
-   * by several of the same version. A change that is not committed when another is opened is dropped.
+   * Opens a change from `base` (`` = from nothing, or from the table sent) to `version`. A long list of removals is
+   * split over several deltas with the same version. Opening another change discards an uncommitted one.
    */
   z.object({ type: z.literal('delta'), version: z.string(), base: z.string(), removes: z.array(z.string()) }),
   z.object({ type: z.literal('units'), units: z.array(wireUnit) }),
@@ -136,7 +136,10 @@ export const toProxy = z.discriminatedUnion('type', [
   z.object({ type: z.literal('piece'), digest: z.string(), from: z.number().int().nonnegative(), text: z.string() }),
   /** Closes it: apply everything since `delta`, then ack. */
   z.object({ type: z.literal('commit'), version: z.string(), asOf: asOf.optional() }),
-  /** At any time, also inside a change. Live units come before the change that first uses them, and go after it. */
+  /**
+   * Allowed at any time, even inside a change. Live units are added before the change that first uses them and removed
+   * after the change that stops using them.
+   */
   z.object({
     type: z.literal('live'),
     seq: z.number().int(),
@@ -144,7 +147,9 @@ export const toProxy = z.discriminatedUnion('type', [
     removes: z.array(z.string()),
     asOf: asOf.optional(),
   }),
-  /** After welcome, and when it is another one: 32 bytes in base64. Never on disk, in a log or on a page. */
+  /**
+   * Sent after welcome and whenever the secret changes: 32 bytes in base64. Never stored, logged or shown on a page.
+   */
   z.object({ type: z.literal('tickets'), epoch: z.number().int().nonnegative(), secret: z.base64().max(64) }),
   z.object({
     type: z.literal('fleet'),

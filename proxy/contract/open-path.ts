@@ -1,5 +1,5 @@
-// The path that takes every request and asks for nothing of it. Ingress compile and the router spell theirs from it, and
-// so do tests: a new field of a path has one place where it is off.
+// A path that matches every request and imposes no conditions. Ingress compilation, the router and tests derive their
+// paths from it, so a new path field needs its disabled value in only one place.
 
 import type { PathContent } from './units.ts';
 

@@ -38,16 +38,16 @@ export const tlsContent = z.strictObject({
   ciphers: strings,
   curves: strings,
   clientAuth: z.enum(['none', 'optional', 'required']),
-  /** PEM: whose certificates clients present. Empty when they are not asked. */
+  /** PEM: the CAs of client certificates. Empty when no client certificate is requested. */
   ca: z.string(),
   /** PEM; `` = none. */
   crl: z.string(),
-  /** Served to clients that name no host, or none that has a certificate. */
+  /** Served when the client sends no server name, or one that has no certificate. */
   defaultCertificate: unitName.nullable(),
 });
 export type TlsContent = z.infer<typeof tlsContent>;
 
-/** What a port says otherwise than the product. Times in milliseconds; 0 = no limit where the schema of the API says so. */
+/** Per-port overrides of the default limits. Times are in milliseconds; 0 = no limit where the API schema says so. */
 const portLimits = z.strictObject({
   connectionsPerAddress: z.number().int().min(0).optional(),
   requestsInFlight: z.number().int().min(0).optional(),
@@ -72,11 +72,14 @@ const listenerContent = z.strictObject({
   keepAlive: z.boolean(),
   keepAliveTimeout: ms,
   maxConnections: z.number().int().min(1),
-  /** Stated exactly for https. */
+  /** Set if and only if the listener serves https. */
   tls: tlsContent.optional(),
-  /** Addresses and networks whose forwarding headers are believed. Absent, like the next one: the process's. */
+  /**
+   * Addresses and networks whose forwarding headers are trusted. This and the next field default to the process
+   * settings.
+   */
   trustedPeers: strings.optional(),
-  /** Those whose connections begin with a PROXY header. */
+  /** Peers whose connections begin with a PROXY header. */
   proxyProtocolFrom: strings.optional(),
   limits: portLimits.optional(),
 });
@@ -100,11 +103,14 @@ const ownerContent = z.strictObject({
    */
   semantics: z.enum(['ordered', 'radix', 'longest']),
   rules: z.array(unitName),
-  /** Its paths are challenges of a certificate authority (RFC 8555 8.3): asked before whoever has the host, else never. */
+  /**
+   * The paths serve ACME challenges (RFC 8555 8.3). They are tried before those of the host's owner, and never
+   * otherwise.
+   */
   challenges: z.literal(true).optional(),
   /** Paths are compared without empty segments and dot segments, as in nginx. */
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
-  /** Live units; stated only on an https listener. */
+  /** Live units; set only on an https listener. */
   certificates: z.array(unitName).optional(),
   tls: hostTls.optional().meta({ since: 12, protects: true }),
   ipFilter: ipFilterContent.nullable(),
@@ -131,10 +137,10 @@ export type HostMatch = z.infer<typeof hostMatch>;
 
 const valueCondition = z.strictObject({ key: z.string(), values: strings, regexp: z.string() });
 
-/** The request is answered with its own URL under https. */
+/** Redirects the request to the same URL with https. */
 const redirectContent = z.strictObject({
   status: z.literal(308),
-  /** As clients see it; 443 is not written. */
+  /** The port as clients see it; 443 is omitted from the URL. */
   port: z.number().int().min(1).max(65535),
 });
 
@@ -152,9 +158,9 @@ export const pathContent = z.strictObject({
   queries: z.array(valueCondition),
   matchAllQuery: z.boolean(),
   rewriteTarget: z.string(),
-  /** null = the place stays in the table and answers 503 (fail closed). */
+  /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),
-  /** Goes before the pipeline. */
+  /** Takes precedence over the pipeline. */
   redirect: redirectContent.optional(),
   /** 0 = the owner's; negative = no limit. */
   clientMaxBodySize: z.number().int(),
@@ -245,8 +251,8 @@ const valueContent = z.strictObject({ base64: z.string().meta({ secret: true }) 
 // ── upstream and endpoints ──────────────────────────────────────────────────────────────────────────────────────
 
 /**
- * What is spoken to an origin. `http2`: by prior knowledge in cleartext, agreed on by ALPN over TLS. `auto`: HTTP/2 where
- * the origin agrees on it over TLS, else HTTP/1.1.
+ * The protocol used with an origin. `http2`: prior knowledge in cleartext, ALPN over TLS. `auto`: HTTP/2 if the origin
+ * negotiates it over TLS, otherwise HTTP/1.1.
  */
 const upstreamProtocol = z.enum(['http1', 'http2', 'auto']);
 export type UpstreamProtocol = z.infer<typeof upstreamProtocol>;
@@ -262,7 +268,7 @@ const upstreamServer = z.strictObject({
   outside: z.literal(true).optional().meta({ since: 8, protects: true }),
   /** Text put before the request's path; `` for none. */
   path: z.string(),
-  /** -1 = none stated. */
+  /** -1 = not set. */
   weight: z.number().int(),
   keepHost: z.boolean(),
   tags: strings,
@@ -274,7 +280,7 @@ const upstreamTls = z.strictObject({
   ca: z.string().meta({ secret: true }),
   certificate: z.string().meta({ secret: true }),
   key: z.string().meta({ secret: true }),
-  /** Asked for and expected in the certificate, whatever a server is called; absent = its own name or address. */
+  /** Sent as SNI and expected in every server's certificate; absent = the server's own name or address. */
   serverName: z.string().optional(),
 });
 
@@ -305,9 +311,9 @@ export const upstreamContent = z.strictObject({
   /** Name that logs and metrics show, `<filter>#main`, `<filter>#candidate#0`. */
   title: z.string(),
   servers: z.array(upstreamServer),
-  /** Goes before what servers and endpoints say. */
+  /** Overrides the protocol of servers and endpoints. */
   protocol: upstreamProtocol.optional(),
-  /** Live unit whose addresses take part beside `servers`. */
+  /** Live unit whose addresses are used in addition to `servers`. */
   endpoints: unitName.nullable(),
   balancer: z.enum(['roundRobin', 'random', 'weightedRandom']),
   /** Replaces `balancer`. */
@@ -370,13 +376,13 @@ const endpointsContent = z.strictObject({
 /** Live. Name: `certificate/<namespace>/<object>/<label>`. */
 const certificateContent = z.strictObject({
   /**
-   * PEM: the certificate, then those that lead to its authority. `` = one is stated and cannot be used: a proxy goes on
-   * with what it has until that ends.
+   * PEM: the leaf certificate, then its chain. `` = the configured certificate is unusable, and a proxy keeps its
+   * current one until that expires.
    */
   certificate: z.string(),
   /** PEM. */
   key: z.string().meta({ secret: true }),
-  /** What it is for, in lower case: host names, `*.a.io` for one label, addresses. */
+  /** The names that it covers, in lower case: host names, `*.a.io` for one label, addresses. */
   names: strings,
   /** Milliseconds since 1970. */
   notBefore: z.number().int(),
