@@ -1,4 +1,4 @@
-// Bodies that are already there, and the bounded reader for whoever needs the whole of one.
+// In-memory bodies, and a bounded reader for callers that need a whole body.
 
 import type { Body, BodySink, RepeatableBody } from './exchange.ts';
 import { ProxyError } from './error.ts';
@@ -97,7 +97,7 @@ export function readWhole(
       } else if (account?.over === true) {
         refuse(new ProxyError('Overloaded', 'client address exceeds its memory share'));
       } else {
-        // Somebody who sends a byte at a time must not cost an object for each.
+        // A peer that sends one byte at a time must not cost one object per byte.
         if (chunks.length === 0) chunks.push(firstPiece(data));
         else pieces.add(chunks, data);
         held.add(data.length);

@@ -1,18 +1,18 @@
-// Who fills a thread's memory. Each connection of a client has an account here, with a way to that of its address, so that
-// a byte more costs two additions and no look-up. An address may take a share of the budget; above it its own requests are
-// refused, and nobody else's. When the whole is passed, those who keep most are ended. Accounts are corrected by the
-// sweep of their listener; what can grow by much within one turn of the loop is told at once.
+// Per-client accounting of a thread's memory. Each connection has an account linked to that of its address, so an
+// update costs two additions and no lookup. When an address exceeds its share of the budget, only its own requests are
+// refused. When the whole budget is exceeded, the largest consumers are disconnected. The listener's sweep corrects the
+// accounts; memory that can grow a lot within one event loop turn is reported immediately.
 
 import { ProxyError } from './error.ts';
 import { keptBytes, memoryBudget } from './memory-budget.ts';
 
 /** The connection behind an account. */
 export interface Keeper {
-  /** Ends it, and frees what is kept for it. */
+  /** Closes the connection and frees its memory. */
   shed(cause: ProxyError): void;
 }
 
-/** Who keeps less is never ended for it: any connection may. */
+/** Normal usage for any connection. One that holds less is never shed. */
 const modestBytes = 256 * 1024;
 
 /** One address, or one /64 of IPv6, for as long as it has a connection. */
@@ -22,7 +22,7 @@ class ClientMemory {
 }
 
 const clients = new Map<string, ClientMemory>();
-/** Of those that keep something. */
+/** The accounts that currently hold memory. */
 const holders = new Set<ConnectionMemory>();
 
 /** Addresses that have an account; for tests. */
@@ -41,7 +41,7 @@ export class ConnectionMemory {
   /** Few are waited for. */
   private whenClosed: (() => void)[] | null = null;
 
-  /** `network` is empty where many clients share the connection: it has no share to keep to. */
+  /** `network` is empty when many clients share the connection; the per-address share then does not apply. */
   constructor(keeper: Keeper, network: string) {
     this.keeper = keeper;
     this.network = network;
@@ -62,25 +62,25 @@ export class ConnectionMemory {
     return this.kept + this.bodies;
   }
 
-  /** By what the one to be ended first is found: all that its client keeps. */
+  /** The total memory of this connection's client, which decides the order of shedding. */
   get weight(): number {
     return this.client === null ? this.bytes : this.client.bytes;
   }
 
-  /** What is kept for it is so much more, or less. */
+  /** Adjusts the connection's usage; `bytes` may be negative. */
   add(bytes: number): void {
     this.kept += bytes;
     memoryBudget.connections += bytes;
     if (this.client !== null) this.client.bytes += bytes;
   }
 
-  /** The same of a body that is read whole; it counts in the budget elsewhere. */
+  /** Like add(), for a fully buffered body, which the budget counts separately. */
   addBody(bytes: number): void {
     this.bodies += bytes;
     if (this.client !== null) this.client.bytes += bytes;
   }
 
-  /** As a sweep has found it. */
+  /** Sets the usage to the value that a sweep measured. */
   found(bytes: number): void {
     if (bytes !== this.kept) this.add(bytes - this.kept);
     if (this.bytes > 0) holders.add(this);
@@ -128,8 +128,8 @@ function clientOf(network: string): ClientMemory {
 let lookedAt = 0;
 
 /**
- * Ends those that keep most until the rest fits: of the address that keeps most the largest connection first. Once for
- * each `now`, because what was ended may take until the next sweep to be gone. The number of them.
+ * Closes connections until the rest fit, starting with the largest connection of the address that holds most. Runs once
+ * per `now`, because a closed connection may keep its memory until the next sweep. Returns the number closed.
  */
 export function endGreediest(now: number): number {
   if (now === lookedAt) return 0;

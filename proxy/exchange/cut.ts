@@ -1,4 +1,4 @@
-// What a drain broke off at its deadline: so many connections, and with them requests without a whole answer and tunnels.
+// Counts of what a drain aborted at its deadline: connections, and their unfinished requests and tunnels.
 
 export interface Cut {
   connections: number;
@@ -10,7 +10,7 @@ export function nothingCut(): Cut {
   return { connections: 0, requests: 0, tunnels: 0 };
 }
 
-/** Of several ports, or of several threads. */
+/** Sums the counts of several ports or threads. */
 export function sumOfCuts(cuts: readonly Cut[]): Cut {
   const sum = nothingCut();
   for (const { connections, requests, tunnels } of cuts) {

@@ -7,9 +7,9 @@ export type ErrorSource = 'downstream' | 'upstream' | 'internal';
 /** `never`; `idempotent`: only for idempotent methods (RFC 9110 9.2.2); `unsent`: nothing reached the upstream. */
 export type RetryAdvice = 'never' | 'idempotent' | 'unsent';
 
-/** The closed set of causes. `layer` is what the access log prints: the room that made the answer. */
+/** The closed set of causes. The access log prints `layer`, the component that generated the response. */
 export const proxyErrors = {
-  // downstream: the client's doing
+  // downstream: caused by the client
   BadRequest: { status: 400, source: 'downstream', layer: 'listener' },
   RequestTimeout: { status: 408, source: 'downstream', layer: 'listener' },
   PayloadTooLarge: { status: 413, source: 'downstream', layer: 'listener' },
@@ -19,7 +19,7 @@ export const proxyErrors = {
   MethodNotImplemented: { status: 501, source: 'downstream', layer: 'listener' },
   VersionNotSupported: { status: 505, source: 'downstream', layer: 'listener' },
   ClientAbort: { status: 499, source: 'downstream', layer: 'listener' },
-  /** The time is over that the client gave the request (grpc-timeout). */
+  /** The client's deadline (grpc-timeout) has passed. */
   DeadlineExceeded: { status: 504, source: 'downstream', layer: 'listener' },
   // router
   NoRoute: { status: 404, source: 'downstream', layer: 'router' },
@@ -42,7 +42,7 @@ export const proxyErrors = {
   ConnectForbidden: { status: 503, source: 'upstream', layer: 'upstream' },
   TlsFailed: { status: 502, source: 'upstream', layer: 'upstream' },
   UpstreamReset: { status: 503, source: 'upstream', layer: 'upstream' },
-  /** The origin itself gave the request up: RST_STREAM with CANCEL. */
+  /** The origin cancelled the request: RST_STREAM with CANCEL. */
   UpstreamCancelled: { status: 503, source: 'upstream', layer: 'upstream' },
   /** Never 408, which asks for the request anew: browsers send even a POST again. */
   UpstreamTimeout: { status: 504, source: 'upstream', layer: 'upstream' },

@@ -1,7 +1,6 @@
-// What a listener hands to the router and the pipeline, the same for all protocols: a head, a body pushed in chunks
-// with back-pressure, and the answer likewise. It holds no socket, and but for its bodies it can be serialised. The
-// protocol engines (http1, later http2) and the upstream pools translate between it and the wire; nothing else
-// knows protocols.
+// The protocol-independent request and response that a listener passes to the router and the pipeline. Each has a head
+// and a body pushed in chunks with back-pressure. An exchange holds no socket and is serialisable except for its
+// bodies. Only the protocol engines (http1, http2) and the upstream pools translate it to and from the wire.
 //
 //   client ─▶ listener ─▶ handler(exchange) ─▶ … ─▶ exchange.respond(head, body) ─▶ client
 //                              │                          │ afterwards only the body can fail
@@ -34,7 +33,7 @@ export interface RequestHead {
   authority: string;
   scheme: Scheme;
   headers: HeaderList;
-  /** What it was received in: `1.0`, `1.1`, `2`; absent for one that the gateway has made. */
+  /** The HTTP version received: `1.0`, `1.1`, `2`. Absent if the gateway created the message. */
   readonly version?: string | undefined;
 }
 
@@ -53,7 +52,7 @@ export interface BodySink {
   chunk(data: Buffer): void;
   /** A clean end. `trailers` is null when there were none. */
   end(trailers: HeaderList | null): void;
-  /** The body broke off: what was delivered is not the whole. */
+  /** The body was aborted, so the delivered data is incomplete. */
   error(cause: ProxyError): void;
 }
 
@@ -67,11 +66,11 @@ export interface Body {
   /** The owner wants no more of it; the sender frees what it holds. Allowed at any time, also before start(). */
   cancel(cause: ProxyError | null): void;
   /**
-   * Optional on both sides. A receiver that got `data` straight from this body, has passed it to nobody else and needs
-   * it no more gives it back, and the sender may use the memory again. Bodies that wrap another one do not offer it.
+   * Optional on both sides. Returns `data` to the sender for reuse. The receiver must have got it directly from this
+   * body, must not have shared it, and must be done with it. Bodies that wrap another body do not offer this.
    */
   readonly recycle?: ((data: Buffer) => void) | undefined;
-  /** Of the client that it comes from: who reads the whole of it counts the bytes there. */
+  /** The sending client's account. A reader that buffers the whole body charges the bytes to it. */
   readonly account?: BodyAccount | null | undefined;
 }
 
@@ -86,20 +85,20 @@ export interface RepeatableBody extends Body {
 }
 
 export interface Peer {
-  /** Address of the TCP peer, or the one that a trusted PROXY header states. IPv4-mapped IPv6 is given as IPv4. */
+  /** Address of the TCP peer, or the one in a trusted PROXY header. IPv4-mapped IPv6 is given as IPv4. */
   readonly address: string;
   readonly port: number;
   readonly localAddress: string;
   readonly localPort: number;
   /** Absent on a connection without TLS. */
   readonly tls?: PeerTls | undefined;
-  /** What is kept for its connection; absent where that is not counted. */
+  /** The connection's memory account; absent where memory is not tracked. */
   readonly memory?: ConnectionMemory | undefined;
 }
 
-/** What the handshake settled. Says nothing about what the client may do: who its certificate is for is a filter's. */
+/** The result of the handshake. It grants nothing: authorising the certificate's subject is a filter's job. */
 export interface PeerTls {
-  /** The name that the client asked for, in lower case; `` when it named none or took up a session of TLS 1.2. */
+  /** The SNI name in lower case; `` if the client sent none or resumed a TLS 1.2 session. */
   readonly servername: string;
   /** `TLSv1.3`. */
   readonly protocol: string;
@@ -151,17 +150,17 @@ export interface Exchange {
   /** performance.now() when the head was complete. */
   readonly startedAt: number;
 
-  /** Sends an interim answer (100 to 199 but 101), or drops it where the client's version has none. */
+  /** Sends an interim response (1xx except 101), or drops it if the client's HTTP version has none. */
   inform(status: number, headers: HeaderList): void;
   /**
-   * Sends the final answer (or 101: then `body` is the raw stream to the client and `tunnel` the one from it).
-   * The adapter owns framing: it drops Connection-level fields and sets Content-Length or its own coding from
-   * `body.length`. For HEAD, 204 and 304 the body is cancelled; a Content-Length in `head` is kept for HEAD and 304.
+   * Sends the final response. For 101, `body` is the raw stream to the client and `tunnel` the one from it. The adapter
+   * owns framing: it drops connection-level fields and sets Content-Length or its own coding from `body.length`. For
+   * HEAD, 204 and 304 the body is cancelled; a Content-Length in `head` is kept for HEAD and 304.
    */
   respond(head: ResponseHead, body: Body | null): void;
-  /** Ends the exchange without a clean answer: the connection (or stream) is reset, never ended cleanly. */
+  /** Ends the exchange without a complete response: the connection (or stream) is reset, never closed cleanly. */
   abort(cause: ProxyError): void;
-  /** Absent where there are no tunnels. After 101: nobody wants the tunnel any more; it ends as its protocol allows. */
+  /** After 101, closes a tunnel that is no longer needed, as its protocol allows. Absent if tunnels are unsupported. */
   endTunnel?(): void;
 
   /** Set by the owner. The client is gone (or broke the protocol) before the exchange was done. */

@@ -8,8 +8,9 @@ export class HeaderList {
   /** Field values, without surrounding white space, one character per byte (latin1). */
   readonly values: string[];
   /**
-   * The first so many fields are valid in HTTP/1.1, because the parser has looked at every byte of them, or what they are
-   * made of leaves no doubt; whoever sends them on need not look again. Everything else is looked at. Kept true by this class and by whoever shortens the arrays.
+   * The number of leading fields known to be valid in HTTP/1.1, because the parser checked them or they are valid by
+   * construction. A sender need only validate the rest. This class maintains the count, and so must any code that
+   * shortens the arrays.
    */
   checked = 0;
 
@@ -59,7 +60,7 @@ export class HeaderList {
     this.values.push(value);
   }
 
-  /** The same for a field that is valid in HTTP/1.1 by what it is made of; never for text that was not judged. */
+  /** Appends a field that is valid in HTTP/1.1 by construction. Never use it for unvalidated text. */
   appendValid(name: string, value: string): void {
     if (this.checked === this.names.length) this.checked++;
     this.append(name, value);
@@ -98,7 +99,7 @@ export class HeaderList {
       values[to] = values[from] as string;
       to++;
     }
-    // Those behind the gaps have moved up; how many of the gaps were among the checked ones is not worth counting.
+    // Later fields have moved up. It is not worth counting how many of the removed ones were checked.
     if (to < names.length && start < this.checked) this.checked = start;
     names.length = to;
     values.length = to;

@@ -1,18 +1,18 @@
-// What a data thread keeps in memory for others, and how much that may be: partial heads, requests under way, bytes
-// that a client does not take, bodies that are read whole, what waits on connections to origins. Listeners and pools add their connections up
-// at every sweep, so that a request costs one comparison; whole bodies are counted as they grow. Whoever takes on new
-// work asks overBudget() first. Who of the clients keeps it is told by client-memory.ts.
+// A data thread's memory budget for traffic: partial heads, in-flight requests, bytes that a client has not read,
+// buffered bodies and data queued for origins. Listeners and pools sum their connections at each sweep, so a request
+// costs one comparison; buffered bodies are counted as they grow. Call overBudget() before accepting new work.
+// client-memory.ts tracks the usage of each client.
 
-/** What a request under way costs beside its head and its bodies, about. */
+/** Approximate overhead of an in-flight request, excluding its head and bodies. */
 export const bytesOfRequest = 2048;
 
 /** One per thread. */
 export const memoryBudget = {
   /** Bytes; Infinity = no bound. */
   limit: Number.POSITIVE_INFINITY,
-  /** Of them, what clients of one address may take (client-memory.ts). */
+  /** The bytes of that limit that one client address may use (client-memory.ts). */
   share: Number.POSITIVE_INFINITY,
-  /** As the last sweep found it. */
+  /** Measured by the last sweep. */
   connections: 0,
   origins: 0,
   bodies: 0,
@@ -26,14 +26,14 @@ export function overBudget(): boolean {
   return keptBytes() > memoryBudget.limit;
 }
 
-/** Of the client that sends a body. */
+/** The memory account of the client that sends a body. */
 export interface BodyAccount {
   /** Its address takes more than its share. */
   readonly over: boolean;
   addBody(bytes: number): void;
 }
 
-/** A body that is being read whole, or that nobody takes yet. */
+/** Bytes of a body that is being buffered or has no consumer yet. */
 export class HeldBytes {
   bytes = 0;
   private readonly account: BodyAccount | null;
@@ -56,7 +56,7 @@ export class HeldBytes {
   }
 }
 
-/** A reader whose body was cancelled hears no more of it: its bytes count until they are really gone. */
+/** A reader is not notified when its body is cancelled, so its bytes count until they are garbage-collected. */
 const forgotten = new FinalizationRegistry((held: HeldBytes) => held.release());
 
 /** Counts for as long as `owner` lives, or until it is released. */

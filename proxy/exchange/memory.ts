@@ -1,5 +1,5 @@
-// An exchange without a wire: request and answer meet in memory. It is one of the adapters that the contract suite
-// holds to the rules of exchange.ts, and the way to try a pipeline or a handler alone.
+// An in-memory exchange, for testing a pipeline or a handler in isolation. The contract suite checks it against the
+// rules of exchange.ts like any other adapter.
 //
 //   const client = requestInMemory(handler, { target: '/a' });
 //   client.status, client.text
@@ -33,10 +33,10 @@ export function requestInMemory(handler: ExchangeHandler, request: MemoryRequest
   return client;
 }
 
-/** A body that somebody pushes into; what comes before it is wanted is kept, in order. */
+/** A body fed by its producer. Chunks that arrive before the consumer is ready are queued in order. */
 export class PushBody implements Body {
   readonly length: number;
-  /** Called when the body is wanted (again), so that its sender goes on. */
+  /** Called whenever the consumer becomes ready, so that the sender can continue. */
   onWanted: (() => void) | null = null;
   onCancel: ((cause: ProxyError | null) => void) | null = null;
   private sink: BodySink | null = null;
@@ -90,7 +90,7 @@ export class PushBody implements Body {
     });
   }
 
-  /** At once, whatever is still waiting. */
+  /** Fails immediately, even if chunks are still queued. */
   fail(cause: ProxyError): void {
     if (this.closed) return;
     this.queue.length = 0;
@@ -116,16 +116,16 @@ export class PushBody implements Body {
 /** What the client of an exchange in memory sees and does. */
 export class MemoryClient implements BodySink {
   readonly exchange: MemoryExchange;
-  /** Interim answers. */
+  /** Interim responses. */
   readonly informs: ResponseHead[] = [];
   status = 0;
   headers: HeaderList = new HeaderList();
   readonly chunks: Buffer[] = [];
   trailers: HeaderList | null = null;
-  /** How the answer ended: `open` while it has not. */
+  /** How the response ended; `open` until it does. */
   ending: 'open' | 'clean' | 'broken' = 'open';
   outcome: Outcome | null = null;
-  /** Something of the above has changed. */
+  /** Called when one of the fields above changes. */
   onChange: (() => void) | null = null;
   private paused = false;
 
@@ -156,7 +156,7 @@ export class MemoryClient implements BodySink {
     this.exchange.lose(new ProxyError('ClientAbort', 'the client closed the connection'));
   }
 
-  /** Stops taking bytes of the answer. */
+  /** Stops reading the response. */
   pause(): void {
     this.paused = true;
     this.exchange.source?.pause();
@@ -212,7 +212,7 @@ class MemoryExchange implements Exchange, BodySink {
   readonly startedAt: number = performance.now();
   onAbort: ((cause: ProxyError) => void) | null = null;
   onDone: ((outcome: Outcome) => void) | null = null;
-  /** Body of the answer, while it flows. */
+  /** The response body while it is streaming. */
   source: Body | null = null;
   private readonly client: MemoryClient;
   private phase: 'waiting' | 'responding' | 'done' = 'waiting';
@@ -301,7 +301,7 @@ class MemoryExchange implements Exchange, BodySink {
   }
 
   private settle(error: ProxyError | null): void {
-    // What nobody has read by now goes nowhere.
+    // Data that is still unread is discarded.
     if (this.client.status !== 101 && this.lost === null) {
       if (this.client.status >= 400)
         this.body?.fail(new ProxyError('ClientAbort', 'the response ended before the request body'));

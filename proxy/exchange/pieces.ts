@@ -1,16 +1,15 @@
-// Pieces of a body that wait in a queue. A piece is a view of what was read from a socket and holds all of that read, so
-// that a byte here and there would hold sixty thousand that nobody counts. A piece that is small, or a small part of its
-// read, is copied to others like it; the rest are kept as they are. What a queue holds in memory then stays within a few
-// times the bytes in it. Used for bodies that nobody takes yet, that are read whole or that may be sent again, and for
-// streams that are not let send.
+// Compacts queued body chunks. A chunk is a view of a socket read and retains the whole read, so one byte could pin
+// 60,000 unaccounted bytes. Chunks that are small, or a small part of their read, are copied together; the rest are
+// kept as they are. A queue's memory then stays within a few times its length. Used for bodies that have no consumer
+// yet, are fully buffered or may be resent, and for streams that are blocked from sending.
 
 const smallPiece = 1024;
 const tailBytes = 4096;
-/** A piece may hold so many times its own size. */
+/** A piece may retain up to this multiple of its own size. */
 const waste = 4;
 const none = Buffer.alloc(0);
 
-/** For the first of a queue, which nearly always is the only one: the same, unless it holds much more than itself. */
+/** For a queue's first piece, usually its only one. Copies `data` only if it retains much more than its size. */
 export function firstPiece(data: Buffer): Buffer {
   const { byteLength } = data.buffer;
   if (byteLength <= tailBytes || data.length * waste >= byteLength) return data;
