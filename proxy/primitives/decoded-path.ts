@@ -2,9 +2,9 @@
 // this one reading, so that a spelling (`/%61dmin`) that leads to a route cannot slip past a limit on that path.
 
 /**
- * An escape that is none (`%zz`) stays as it is, all others are decoded, so that no broken escape at the end hides
- * the rest of a path from a rule. Bytes that are not UTF-8 become lone surrogates U+DC80 to U+DCFF, so that nothing
- * is lost when the path is escaped again.
+ * An invalid escape (`%zz`) is kept and all others are decoded, so a broken escape at the end cannot hide the rest of a
+ * path from a rule. Bytes that are not UTF-8 become lone surrogates U+DC80 to U+DCFF, so escaping the path again loses
+ * nothing.
  */
 export function decodedPathOf(target: string): string {
   const question = target.indexOf('?');
@@ -67,7 +67,7 @@ function characterSize(lead: number): number {
   return lead < 0xf5 ? 4 : 0;
 }
 
-/** UTF-8 as text, null when it is none. */
+/** Decodes UTF-8; null if the bytes are invalid. */
 export function decodeStrict(bytes: Buffer): string | null {
   try {
     return strict.decode(bytes);

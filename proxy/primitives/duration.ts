@@ -1,5 +1,5 @@
-// Durations as Go writes them (`10ms`, `1h30m`), because that is what the objects contain, and milliseconds, because
-// that is what everything after compile works with. Objects keep the text; whoever needs a number asks durationMs.
+// Converts between Go durations (`10ms`, `1h30m`), which objects contain, and milliseconds, which everything after
+// compile uses. Objects keep the text; call durationMs to get a number.
 
 import { z } from 'zod';
 

@@ -35,8 +35,8 @@ export function unmapped(address: string): string {
 }
 
 /**
- * What a limit for each client counts by: an IPv4 address, and of IPv6 the network of 64 bits, within which everybody
- * has as many addresses as he likes (RFC 7421 2, RFC 8504 6.1). Text that is no address is itself.
+ * The key for per-client limits: the IPv4 address, or the IPv6 /64, within which a client can use any number of
+ * addresses (RFC 7421 2, RFC 8504 6.1). Text that is not an address is returned unchanged.
  */
 export function clientNetwork(address: string): string {
   if (!address.includes(':')) return address;

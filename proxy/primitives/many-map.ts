@@ -1,5 +1,5 @@
-// From texts to sets of texts, most of which have one member: that one stands for itself, because a set of its own is
-// eight times as large as its place in the table.
+// A map from strings to sets of strings. Most sets have one member, which is stored directly, because a Set is eight
+// times the size of its table entry.
 
 export class ManyMap {
   private readonly sets = new Map<string, string | Set<string>>();
@@ -30,7 +30,7 @@ export class ManyMap {
     return this.sets.has(key);
   }
 
-  /** A copy: it may be changed while it is walked. */
+  /** Returns a copy, so the map may change during iteration. */
   of(key: string): readonly string[] {
     const known = this.sets.get(key);
     if (known === undefined) return [];

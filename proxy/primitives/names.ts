@@ -1,4 +1,4 @@
-// Names of objects. Kubernetes holds its own to DNS-1123; from files everything passes that Easegress takes.
+// Object names. Kubernetes enforces DNS-1123; objects from files may have any name that Easegress accepts.
 
 const objectName = /^[\p{L}0-9\-_.~]{1,253}$/u;
 

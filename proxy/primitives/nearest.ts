@@ -1,7 +1,7 @@
 // The known name that a person most likely meant. Used only in messages and for the rule that a field which resembles
 // a protecting one is refused; it never changes what an object means.
 
-/** What is longer is compared with nothing: the time grows with the square of it. */
+/** Longer names are not compared, because the time is quadratic in the length. */
 const longestName = 64;
 
 /** The nearest of `known`, or null when none is near enough to be a slip. Case, width and `-`/`_` count for nothing. */

@@ -6,12 +6,12 @@ import { z } from 'zod';
 import { canonicalJson } from './canonical.ts';
 import { isElsewhere } from './sourced-text.ts';
 
-/** What stands in the place of a secret that is not empty. */
+/** Replaces a non-empty secret. */
 export const redactedText = '<redacted>';
 
 /**
- * A text without what is secret wherever it stands: credentials in `http://user:password@host`, and the whole text when
- * it holds a private key, which people put beside the certificate or into its place.
+ * Redacts secrets that can occur in any field: credentials in `http://user:password@host`, and the whole text if it
+ * contains a private key. Users sometimes paste a key next to the certificate or in its place.
  */
 export function withoutSecrets(text: string): string {
   if (text.length > 100 && holdsKey(text)) return redactedText;

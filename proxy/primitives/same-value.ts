@@ -17,14 +17,13 @@ export function sameValue(a: unknown, b: unknown): boolean {
 }
 
 /**
- * `after`, with every part that equals its counterpart in `before` taken from there: what did not change is the same
- * object afterwards. Members in another order count as a change, since a reader may see their order. In lists the
- * counterpart has the same place, counted from either end.
+ * Returns `after`, reusing each equal part of `before`, so that unchanged parts keep their identity. Reordered members
+ * count as a change, since a reader may see the order. List items are matched by position from either end.
  */
 export function sharedValue<T>(before: unknown, after: T): T {
   if (typeof before !== 'object' || typeof after !== 'object' || before === null || after === null) return after;
   if (before === after || Array.isArray(before) !== Array.isArray(after)) return after;
-  // What is made here has the form of `after`.
+  // The result has the same shape as `after`.
   return (Array.isArray(after) ? sharedList(before as unknown[], after) : sharedMapping(before, after)) as T;
 }
 

@@ -8,7 +8,7 @@ export type Shape =
   | {
       readonly type: 'object';
       readonly fields: Readonly<Record<string, z.ZodType>>;
-      /** What reading does with a field that is not among them. */
+      /** How parsing treats an unknown field. */
       readonly unknown: 'refuse' | 'drop' | 'keep';
     }
   | { readonly type: 'list'; readonly item: z.ZodType }
@@ -85,7 +85,7 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
   };
 }
 
-/** Whether a value may be left out, and what it then is. */
+/** Whether a value is optional, and its default. */
 export function absenceOf(schema: z.ZodType): { optional: boolean; fallback: unknown } {
   let current: z.ZodType | null = schema;
   while (current !== null) {

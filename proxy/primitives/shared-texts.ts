@@ -1,5 +1,5 @@
-// Equal texts, and values with equal texts, as one object in memory: units of ten thousand routes say the same few things
-// over and over. Bounded: when the table is full it begins anew, and what was shared before stays shared.
+// Interns strings, and values with equal text, because the units of ten thousand routes repeat the same few values. The
+// table is cleared when it is full; values that are already shared stay shared.
 
 export class SharedTexts {
   private readonly max: number;
@@ -37,7 +37,7 @@ export class SharedValues<T> {
   }
 }
 
-/** Puts `texts`' own ones in the place of equal texts, anywhere inside of plain data. Names of members stay. */
+/** Replaces strings anywhere in plain data with their interned copies from `texts`. Keys are unchanged. */
 export function shareTexts<T>(value: T, texts: SharedTexts): T {
   if (typeof value === 'string') return (value.length < shortest ? value : texts.shared(value)) as T;
   if (typeof value !== 'object' || value === null) return value;
@@ -52,5 +52,5 @@ export function shareTexts<T>(value: T, texts: SharedTexts): T {
   return value;
 }
 
-/** V8 keeps the shortest ones once by itself. */
+/** V8 already interns the shortest strings. */
 const shortest = 3;

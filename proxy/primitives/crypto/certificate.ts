@@ -1,6 +1,5 @@
-// Issues X.509 certificates (RFC 5280): an authority and what it signs, with ECDSA P-256 keys. It writes the one
-// profile that the product needs and reads none: parsing stays with node:crypto. Called by whoever keeps an authority;
-// where keys are kept is not decided here.
+// Issues X.509 certificates (RFC 5280) with ECDSA P-256 keys: a CA and its leaves. It writes only the profile that the
+// product needs and leaves parsing to node:crypto. The caller decides where keys are stored.
 
 import {
   createHash,
@@ -53,7 +52,7 @@ export function issueServer(
   return issue(authority, authorityName, { subject, validity, usage: oid.serverAuth, names });
 }
 
-/** A certificate by which a client shows who it is. */
+/** Issues a certificate for client authentication. */
 export function issueClient(
   authority: KeyedCertificate,
   authorityName: string,

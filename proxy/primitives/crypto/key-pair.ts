@@ -1,7 +1,6 @@
-// Reads what people give for TLS (PEM certificates with their key, authorities, revocation lists, a policy) and says in
-// a sentence what is wrong with it. Whether a certificate has expired is not judged here: there is no clock. Nothing
-// that it says shows any part of a key. Called by the operator when it reads objects; the last word is OpenSSL's, whose
-// contexts a proxy makes of the same texts.
+// Validates user-supplied TLS material (PEM certificates and keys, CAs, revocation lists, a policy) and describes any
+// fault in one sentence, never quoting a key. Expiry is not checked, because there is no clock here. The operator calls
+// this when it reads objects; OpenSSL makes the final decision when a proxy builds contexts from the same text.
 
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext, getCiphers } from 'node:tls';
@@ -16,7 +15,7 @@ export interface ReadCertificate {
   readonly ordered?: string;
 }
 
-/** `mismatch`: both can be read, but the key is another's. */
+/** `mismatch`: both parse, but the key belongs to another certificate. */
 export interface KeyPairFault {
   readonly part: 'certificate' | 'key' | 'mismatch';
   /** Follows the name of the field: `is no PEM certificate`. */
@@ -34,14 +33,14 @@ export function readKeyPair(certificate: string, key: string): ReadCertificate |
   const isOrdered = sorted.every((each, index) => each === chain[index]);
   // What stands between the certificates stays, for OpenSSL to judge.
   const text = isOrdered ? certificate : `${sorted.join('')}${certificate.replaceAll(blocks, '').trim()}`;
-  // Also what only OpenSSL knows: keys that are too short, digests that are too weak.
+  // Also catches faults that only OpenSSL detects: short keys and weak digests.
   const refused = isPlain(text, chain) ? null : contextFault({ cert: text, key, ca: [] });
   if (refused !== null) return { part: 'certificate', message: `is not accepted by OpenSSL (${refused})` };
   const read = { names: namesOf(leaf), notBefore: Date.parse(leaf.validFrom), notAfter: Date.parse(leaf.validTo) };
   return isOrdered ? read : { ...read, ordered: text };
 }
 
-/** Null when the text holds certificates and nothing else can be said against it. */
+/** Null if the text contains certificates and has no other fault. */
 export function authorityFault(text: string): string | null {
   const chain = readChain(text);
   if (typeof chain === 'string') return chain;
@@ -55,7 +54,7 @@ export function revocationFault(text: string): string | null {
   return contextFault({ crl: text, ca: [] }) === null ? null : 'is a revocation list that cannot be read';
 }
 
-/** Cipher suites that this OpenSSL has not. */
+/** Cipher suites that this OpenSSL does not support. */
 export function unknownCiphers(ciphers: readonly string[]): readonly string[] {
   knownCiphers ??= new Set(getCiphers());
   const known = knownCiphers;
@@ -64,7 +63,7 @@ export function unknownCiphers(ciphers: readonly string[]): readonly string[] {
 
 let knownCiphers: ReadonlySet<string> | null = null;
 
-/** Groups for the key exchange that this OpenSSL has not. */
+/** Key exchange groups that this OpenSSL does not support. */
 export function unknownCurves(curves: readonly string[]): readonly string[] {
   return curves.filter((name) => contextFault({ ecdhCurve: name, ca: [] }) !== null);
 }
@@ -116,7 +115,10 @@ function mismatch(chain: readonly [X509Certificate, ...X509Certificate[]]): stri
   return `has ${chain.length} certificates (${shown.join(', ')}${more}), and none belongs to the private key; add the certificate of the server`;
 }
 
-/** Strong and without anything else in the text: OpenSSL, which takes most of the time of reading a pair, has no objection. */
+/**
+ * True if the chain is strong and the text contains nothing else. OpenSSL accepts such a chain, so its check, the
+ * slowest part of reading a pair, can be skipped.
+ */
 function isPlain(text: string, chain: readonly X509Certificate[]): boolean {
   return text.split('-----BEGIN ').length === chain.length + 1 && chain.every(isStrong);
 }
@@ -141,7 +143,7 @@ function readKey(text: string): KeyObject | string {
   }
 }
 
-/** What a client may ask for. The subject's name counts only where there are no alternative names (RFC 9525 6.3). */
+/** The names that the certificate covers. The subject counts only if there are no alternative names (RFC 9525 6.3). */
 function namesOf(certificate: X509Certificate): readonly string[] {
   const stated = certificate.subjectAltName;
   if (stated !== undefined) {

@@ -1,8 +1,7 @@
-// Tells a client of TLS 1.3 why its certificate was refused. Node verifies only when the handshake is over and can then
-// do nothing but close, which leaves the client to guess; so the one record that is missing is made here, a fatal alert
-// (RFC 8446 6.2) under the server's application key, and the connection is over with it. Only for the first record that
-// the server sends under that key: nothing else was written and no ticket given. Under TLS 1.2 the keys of a connection
-// cannot be had, and its client gets a close_notify.
+// Tells a TLS 1.3 client why its certificate was refused. Node verifies only after the handshake and can then only
+// close, without giving a reason. This module builds the missing record: a fatal alert (RFC 8446 6.2) under the
+// server's application key, which ends the connection. It must be the first record under that key, so no data or ticket
+// may have been sent. With TLS 1.2 the keys are not available, and the client gets a close_notify.
 
 import { createCipheriv, createHmac, type CipherGCMTypes } from 'node:crypto';
 
@@ -17,7 +16,7 @@ const alert = {
   certificateRequired: 116,
 } as const;
 
-/** Which alert says what OpenSSL found; `` = there was no certificate. */
+/** Maps an OpenSSL verification error to an alert; `` = there was no certificate. */
 export function alertFor(finding: string): number {
   switch (finding) {
     case '':
@@ -67,7 +66,7 @@ const suites: Readonly<Record<string, Suite>> = {
 
 const tagBytes = 16;
 
-/** The whole record, or null for a cipher suite that it is not made for. `cipher` is the name of the RFC. */
+/** The whole record, or null for an unsupported cipher suite. `cipher` is the suite's RFC name. */
 export function fatalAlert(secret: Buffer, cipher: string, description: number): Buffer | null {
   const suite = suites[cipher];
   if (suite === undefined) return null;
