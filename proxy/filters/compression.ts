@@ -21,6 +21,20 @@ const allCodings: readonly Coding[] = ['zstd', 'br', 'gzip'];
 const defaultLevels = { zstd: 3, br: 4, gzip: 4 } as const;
 const isCompressible = matchContentTypes(compressibleTypes);
 
+const postponed = new WeakMap<PipelineRequest, ((response: PipelineResponse) => void)[]>();
+
+/**
+ * For a filter that changes the body in `onResponse`, where the work of later filters comes first. Their compression then
+ * waits for the work that this filter registers after this call.
+ */
+export function postponeCompression(ctx: RequestContext, request: PipelineRequest): void {
+  if (postponed.has(request)) return;
+  postponed.set(request, []);
+  ctx.onResponse((response) => {
+    for (const compress of postponed.get(request) ?? []) compress(response);
+  });
+}
+
 export class Compression {
   private readonly spec: CompressionSpec;
   private readonly scope: FilterScope;
@@ -42,7 +56,11 @@ export class Compression {
   /** Compresses the response that the client gets, whichever namespace the filter runs in. */
   enable(ctx: RequestContext): void {
     const request = ctx.namespace === defaultNamespace ? ctx.request : ctx.requests.get(defaultNamespace);
-    if (request) ctx.onResponse((response) => this.apply(response, request));
+    if (!request) return;
+    const compress = (response: PipelineResponse): void => this.apply(response, request);
+    const waiting = postponed.get(request);
+    if (waiting === undefined) ctx.onResponse(compress);
+    else waiting.push(compress);
   }
 
   private apply(response: PipelineResponse, { method, headers: requestHeaders }: PipelineRequest): void {

@@ -73,7 +73,6 @@ beforeAll(async () => {
         name: 'replace',
         kind: 'BodyReplacer',
         contentTypes: ['text/plain'],
-        compression: {},
         replacements: [{ text: 'a', with: 'aa' }],
       },
       proxy(),
@@ -164,9 +163,12 @@ describe('a cached page', () => {
     expect((await popular.get(gzip, 'Range: bytes=0-2')).body).toBe('0\n1');
   });
 
-  it('is transformed once for each client (apisix#9226)', async () => {
+  it('is transformed once for each client, then compressed (apisix#9226)', async () => {
     const changed = page('replaced');
-    for (let i = 0; i < 3; i++) expect(decoded(await changed.get(gzip))).toBe('aa1');
+    for (let i = 0; i < 3; i++) {
+      const answer = await changed.get(gzip);
+      expect([decoded(answer), answer.headers.get('content-encoding')]).toEqual(['aa1', ['gzip']]);
+    }
   });
 
   it('that the server compressed without Vary only goes to clients that accept it (kong#12796)', async () => {
@@ -224,6 +226,17 @@ describe('a cached page', () => {
 });
 
 describe('a compressed response', () => {
+  it('follows its Early Hints, and is cached (traefik#9213)', async () => {
+    const hinted = page('all', (response, count) => {
+      response.writeEarlyHints({ link: '</a.css>; rel=preload' });
+      response.writeHead(200, fresh).end(String(count));
+    });
+    await using client = new KeptConnection(port);
+    const first = await client.ask(get(hinted.path, 'a.test', gzip));
+    expect(client.raw.received).toMatch(/^HTTP\/1.1 103 /);
+    expect([decoded(first), decoded(await hinted.get(gzip))]).toEqual(['1', '1']);
+  });
+
   it('keeps status 302 over HTTP/2 (traefik#2351)', async () => {
     const { path } = page('all', (response) => response.writeHead(302, { ...fresh, Location: '/b' }).end('moved'));
     for (let i = 0; i < 3; i++)

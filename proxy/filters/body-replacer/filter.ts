@@ -6,7 +6,7 @@ import { transformResponse } from '#proxy/pipeline/transform.ts';
 import { forJson, forMarkup } from '#proxy/variables/bytes.ts';
 import { compileText } from '#proxy/variables/text.ts';
 import { type Variables, variablesOf } from '#proxy/variables/variables.ts';
-import { Compression } from '../compression.ts';
+import { Compression, postponeCompression } from '../compression.ts';
 import { Replacer } from './replacer.ts';
 import { bodyReplacerSchema } from './schema.ts';
 
@@ -36,6 +36,7 @@ export const bodyReplacer = defineFilter({
         const accepted = request.headers.getAll('accept-encoding');
         request.headers.delete('accept-encoding');
         // Response work runs in reverse order, so compression comes last and sees the header again.
+        postponeCompression(ctx, request);
         compression?.enable(ctx);
         ctx.onResponse((response) => {
           for (const value of accepted) request.headers.append('Accept-Encoding', value);
