@@ -84,21 +84,23 @@ async function deployment(namespace: string, name = 'easegress-proxy'): Promise<
 
 describe('releases', () => {
   it('bring objects of our kinds along, also together with the CRDs, and take them with them', async () => {
-    const mock = { name: 'mock', kind: 'Mock', rules: [{ match: {}, code: 200 }] };
-    const extra = { kind: 'Pipeline', metadata: { name: 'hello' }, spec: { filters: [mock] } };
-    const flag = JSON.stringify([{ apiVersion: 'easegress.megaease.com/v1alpha1', ...extra }]);
+    const mock = { kind: 'Mock', rules: [{ match: {}, code: 200 }] };
+    const specs = { Filter: mock, HTTPServer: { port: 80 }, Pipeline: { filters: [{ name: 'mock', ...mock }] } };
+    const common = { apiVersion: 'easegress.megaease.com/v1alpha1', metadata: { name: 'hello' } };
+    const flag = JSON.stringify(Object.entries(specs).map(([kind, spec]) => ({ ...common, kind, spec })));
     const flags = ['--set-json', `extraObjects=${flag}`];
-    const path = '/apis/easegress.megaease.com/v1alpha1/namespaces/zero/pipelines';
-    const names = async (): Promise<string[]> => {
-      const { items } = (await client.request({ path })) as { items: readonly ChartObject[] };
-      return items.map(({ metadata }) => metadata.name);
+    const path = '/apis/easegress.megaease.com/v1alpha1/namespaces/zero';
+    const kinds = async (): Promise<string[]> => {
+      const asked = Object.keys(specs).map((kind) => client.request({ path: `${path}/${kind.toLowerCase()}s` }));
+      const lists = (await Promise.all(asked)) as { items: readonly ChartObject[] }[];
+      return lists.flatMap(({ items }) => items.map(({ kind }) => kind));
     };
     await install('easegress', 'zero', ...flags);
-    expect(await names()).toEqual(['hello']);
+    expect(await kinds()).toEqual(Object.keys(specs));
     await upgrade('easegress', 'zero', ...flags);
-    expect(await names()).toEqual(['hello']);
+    expect(await kinds()).toEqual(Object.keys(specs));
     await uninstall('easegress', 'zero');
-    expect(await names()).toEqual([]);
+    expect(await kinds()).toEqual([]);
   });
 
   it('keep the number of proxies when an autoscaler takes over', async () => {
