@@ -1,10 +1,11 @@
 // The door for annotations of ingress-nginx: selects those that count for an Ingress, and reports their verdicts as findings.
 
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import type { Annotations, Verdict } from '#operator/nginx/keys.ts';
 import { isNginxClass, type NginxOptions } from '#operator/nginx/options.ts';
 import { translate, type Translation } from '#operator/nginx/translate.ts';
-import { closes, type Finding } from './finding.ts';
+import { closes, type Finding, formatPath } from './finding.ts';
 import { ignoredAnnotations, ingressPrefix } from './ingress-annotations.ts';
 
 /** Returns null for an Ingress that has nothing to do with ingress-nginx. */
@@ -57,14 +58,33 @@ export function nginxFindings(translation: Translation): readonly Finding[] {
   let findings = known.get(translation);
   if (findings !== undefined) return findings;
   const { verdicts } = translation;
-  const working = verdicts.flatMap(({ key, verdict }) => (verdict === 'works' ? [key] : []));
+  const working = workingKeys(translation);
   findings = verdicts.filter(({ verdict }) => verdict !== 'works').map(findingOf);
   if (working.length > 0) {
-    const message = `${working.join(', ')} ${working.length === 1 ? 'works' : 'work'} as in ingress-nginx`;
+    const message = workMessage(working);
     findings = [...findings, { code: 'AnnotationsWork', path: ['metadata', 'annotations'], message }];
   }
   known.set(translation, findings);
   return findings;
+}
+
+/** Removes keys from AnnotationsWork if compile has a finding about them, such as a missing Secret. */
+export function withoutFailedKeys(translation: Translation | null, diagnostics: Diagnostic[]): Diagnostic[] {
+  if (translation === null || diagnostics.length < 2) return diagnostics;
+  const reported = new Set(diagnostics.map(({ path }) => path));
+  const working = workingKeys(translation).filter((key) => !reported.has(formatPath(nginxPath(key))));
+  return diagnostics.flatMap((one) => {
+    if (one.code !== 'AnnotationsWork') return [one];
+    return working.length === 0 ? [] : [{ ...one, message: workMessage(working) }];
+  });
+}
+
+function workingKeys({ verdicts }: Translation): string[] {
+  return verdicts.flatMap(({ key, verdict }) => (verdict === 'works' ? [key] : []));
+}
+
+function workMessage(keys: readonly string[]): string {
+  return `${keys.join(', ')} ${keys.length === 1 ? 'works' : 'work'} as in ingress-nginx`;
 }
 
 export function nginxPath(key: string): Finding['path'] {

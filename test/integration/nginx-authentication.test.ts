@@ -103,6 +103,7 @@ describe('basic authentication', () => {
     ['basic', 'bob:password', 'app /'],
     ['basic', 'bob:wrong', '401'],
     ['basic', 'old:rqXexS6ZhobKA', '401'],
+    ['basic', 'old:myPassword', 'app /'],
     ['basic', 'old:password', '401'],
     ['map', 'bob:password', 'app /'],
     ['empty', 'bob:password', '401'],

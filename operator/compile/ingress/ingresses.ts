@@ -6,6 +6,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent, RuleContent } from '#proxy/contract/units.ts';
 import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
+import { withoutFailedKeys } from '#operator/resources/nginx-annotations.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import { closedOwners } from './closed.ts';
 import type { CellKind, Reader } from '../graph.ts';
@@ -113,7 +114,10 @@ function compileIngress(
     rules.push(...nginx.pipelines.units);
     diagnostics.push(...nginx.diagnostics, ...nginx.pipelines.diagnostics);
   }
-  return { units: [...rules, ...closedOwners(read, parsed), ...backends.units], diagnostics };
+  return {
+    units: [...rules, ...closedOwners(read, parsed), ...backends.units],
+    diagnostics: withoutFailedKeys(spec.nginx, diagnostics),
+  };
 }
 
 /** The Ingress is still sent to proxies, and takes over as soon as the others change. */

@@ -42,6 +42,12 @@ describe('authentication annotations of ingress-nginx', () => {
     expect(compiled(keys).findings).toContain(text);
   });
 
+  it('do not list auth-secret as working while its Secret is missing', () => {
+    const { findings } = compiled({ ...basic, 'auth-secret': 'absent' });
+    expect(findings).toContain('Secret default/absent does not exist');
+    expect(findings.split('\n')).toContain('auth-type works as in ingress-nginx');
+  });
+
   it('close the paths if global-auth-url is invalid', () => {
     expect(compiled({}, { 'global-auth-url': 'auth.test' }).findings).toContain('the paths answer 503');
   });

@@ -12,7 +12,7 @@ export const authentication: Feature = {
   title: 'Authentication',
   keys: {
     'auth-type': works('`basic` only; the backend gets the verified name in `X-Auth-User`', protects),
-    'auth-secret': works('users with DES or yescrypt hashes cannot log in', { ...protects, names: 'Secret' }),
+    'auth-secret': works('users with yescrypt hashes cannot log in', { ...protects, names: 'Secret' }),
     'auth-secret-type': works('', protects),
     'auth-realm': works(),
     'auth-url': works(
