@@ -55,7 +55,7 @@ ingressClass:
 nginxClass:
   # Also serve the Ingresses of this class, whether or not its IngressClass exists.
   enabled: false
-  # Name of the class.
+  # Name of the class, or several with commas: nginx,gitlab-nginx. All are served at the same address.
   name: nginx
   # Count Ingresses without a class as part of it, like --watch-ingress-without-class.
   classless: false

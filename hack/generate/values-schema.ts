@@ -64,7 +64,7 @@ const rules: Readonly<Record<string, Json>> = {
   className: { ...text(`^${names}$`), maxLength: 100 },
   'ingressClass.name': { ...text(`^$|^${names}$`), maxLength: 253 },
   'ingressClass.controllerValue': text('^$|^[^/ ]+/[^ ]+$'),
-  'nginxClass.name': { ...text(`^${names}$`), maxLength: 253 },
+  'nginxClass.name': { ...text(`^${names}(,${names})*$`), maxLength: 253 },
   'nginxClass.config': {
     type: ['object', 'null'],
     additionalProperties: false,

@@ -104,7 +104,7 @@ interface Sorted {
 /** Flags whose value is optional, with the form of that value. The address that `explain` takes has a dot or a slash. */
 const optionalValues: ReadonlyMap<string, RegExp> = new Map([
   ['--configmap', /^[^-]/],
-  ['--nginx-class', /^(\w[\w-]*)?$/],
+  ['--nginx-class', /^(\w[\w,-]*)?$/],
   ['--nginx-classless', /^\w+$/],
   ['--nginx-snippets', /^\w+$/],
 ]);

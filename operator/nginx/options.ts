@@ -1,7 +1,7 @@
 // Settings of the operator for Ingresses that were written for ingress-nginx.
 
 export interface NginxOptions {
-  /** The class of ingress-nginx whose Ingresses are served too; `` for none. */
+  /** The classes of ingress-nginx whose Ingresses are served too, separated by commas; `` for none. */
   readonly className: string;
   /** Ingresses without a class belong to that class. */
   readonly classless: boolean;
@@ -17,5 +17,5 @@ export const noNginxClass: NginxOptions = { className: '', classless: false, sni
 
 /** `stated`: the class in the field, else in the deprecated annotation. */
 export function isNginxClass({ className, classless }: NginxOptions, stated: string | null): boolean {
-  return className !== '' && (stated === null ? classless : stated === className);
+  return className !== '' && (stated === null ? classless : className.split(',').includes(stated));
 }

@@ -48,7 +48,7 @@ export const ingressFields = {
     // A flag without a value arrives as `true`.
     .transform((name) => (name === 'true' ? 'nginx' : name))
     .default('')
-    .describe('also serve the Ingresses of this class of ingress-nginx; without a value: nginx'),
+    .describe('also serve the Ingresses of these classes of ingress-nginx (a,b); without a value: nginx'),
   nginxClassless: off.describe('count Ingresses without a class as those of --nginx-class'),
   nginxSnippets: off.describe('translate the snippet annotations of ingress-nginx'),
   nginxConfig: z
