@@ -9,6 +9,12 @@ import { structuralSchema, type Structural } from './structural.ts';
 
 const maxBytes = 200 * 1024;
 
+/**
+ * Without `--wait`, helm creates `extraObjects` whether or not their CRDs are served yet. The time that the API server needs
+ * grows with the number of fields, not with their descriptions. First installations failed with 500 fields.
+ */
+const maxFields = 400;
+
 const bundleAnnotation = 'easegress.megaease.com/bundle-version';
 
 export function crdYaml(kind: ResourceKind): string {
@@ -17,6 +23,11 @@ export function crdYaml(kind: ResourceKind): string {
     dump(crd(kind), { lineWidth: -1, noRefs: true });
   if (text.length > maxBytes)
     throw new Error(`the CRD of ${kind.kind} has ${text.length} bytes; ${maxBytes} are allowed`);
+  const fields = text.match(/^ +type: \w+$/gm)?.length ?? 0;
+  if (fields > maxFields)
+    throw new Error(
+      `the CRD of ${kind.kind} has ${fields} fields; ${maxFields} are allowed; list fewer levels (structural.ts)`,
+    );
   return text;
 }
 

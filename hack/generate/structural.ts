@@ -5,11 +5,15 @@
 
 import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { walkFields } from '#proxy/primitives/shape.ts';
 import { openFormat, sourcedFormat } from '#proxy/primitives/sourced-text.ts';
 import { filterSchema } from '#operator/resources/filter.ts';
 import { filterEntrySchema } from '#operator/resources/pipeline.ts';
 
 export type Structural = { [key: string]: unknown };
+
+/** The CRD of Filter has `pools[].servers`, but not `pools[].servers[].url`. See `maxFields` in crd.ts. */
+const filterLevels = 2;
 
 const keep = 'x-kubernetes-preserve-unknown-fields';
 const kept = new Set([
@@ -154,7 +158,31 @@ function filterFields(path: string): Record<string, Structural> {
       return withoutRules(all);
     })
     .reduce((a, b) => merge(a, b));
-  return merged['properties'] as Record<string, Structural>;
+  const protecting = active.flatMap(({ spec }) => [...walkFields(spec)]).filter(({ meta }) => meta.protects);
+  const names = new Set(protecting.map((field) => field.path.slice(field.path.lastIndexOf('.') + 1)));
+  return shallow(merged, filterLevels, names)['properties'] as Record<string, Structural>;
+}
+
+/**
+ * Omits the fields below `levels`; they are still stored, because every object preserves unknown fields. Maps and protecting
+ * fields stay at any level: compile refuses `null` there, and the API server only removes it from fields that it knows.
+ */
+function shallow(
+  { properties = {}, ...node }: Structural,
+  levels: number,
+  protecting: ReadonlySet<string>,
+): Structural {
+  for (const key of ['items', 'additionalProperties']) {
+    if (node[key] !== undefined) node[key] = shallow(node[key] as Structural, levels, protecting);
+  }
+  const fields = Object.entries(properties as Record<string, Structural>)
+    .map(([name, field]) => [name, shallow(field, levels - 1, protecting)] as const)
+    .filter(([name, field]) => levels > 0 || protecting.has(name) || hasMembers(field));
+  return fields.length === 0 ? node : { ...node, properties: Object.fromEntries(fields) };
+}
+
+function hasMembers({ properties, additionalProperties, items }: Structural): boolean {
+  return items === undefined ? (properties ?? additionalProperties) !== undefined : hasMembers(items as Structural);
 }
 
 const rules = new Set(['required', 'enum', 'minimum', 'maximum', 'minLength', 'minItems', 'x-kubernetes-validations']);

@@ -124,6 +124,17 @@ describe('an object', () => {
     expect((await namespace.get('Filter', 'f'))['spec']).toEqual(filter);
   });
 
+  it('keeps deeply nested fields of a Filter, and loses empty entries of their maps', async () => {
+    using namespace = await TestNamespace.create();
+    const mock = (headers: object) => ({ kind: 'Mock', rules: [{ match: { path: '/', headers }, code: 200 }] });
+    await namespace.put('Filter', 'f', mock({ a: { exact: '1' } }));
+    const path = `/apis/easegress.megaease.com/v1alpha1/namespaces/${namespace.name}/filters/f`;
+    const body = { ...(await namespace.get('Filter', 'f')), spec: mock({ a: { exact: '2' }, b: null }) };
+    using client = await clientFor(kubeconfig);
+    await client.request({ method: 'PUT', path, body });
+    expect((await namespace.get('Filter', 'f'))['spec']).toEqual(mock({ a: { exact: '2' } }));
+  });
+
   it('is listed with listener, host, whether it runs, and age', async () => {
     using namespace = await TestNamespace.create();
     await namespace.put('HTTPServer', 'web', { port: 443, rules: [{ host: 'a.test' }, { host: 'b.test' }] });

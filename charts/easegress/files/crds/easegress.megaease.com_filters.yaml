@@ -217,6 +217,8 @@ spec:
                   maxLength: 1024
                 cache:
                   type: object
+                  description: Depends on the filter kind.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     bufferPoolSize:
                       type: integer
@@ -235,20 +237,6 @@ spec:
                       type: array
                       items:
                         type: object
-                        properties:
-                          pattern:
-                            maxItems: 64
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 1024
-                              description: A glob pattern. With a `/` it applies to the path of the file on disk, else to its name.
-                            description: Files that clients may cache, such as `*.css`.
-                            x-kubernetes-list-type: atomic
-                          etagMaxAge:
-                            type: integer
-                            description: Seconds for which clients may cache these files (`max-age`).
-                            format: int32
                         x-kubernetes-preserve-unknown-fields: true
                       description: Files that clients may cache without asking again. The first match applies.
                       x-kubernetes-list-type: atomic
@@ -264,8 +252,6 @@ spec:
                         type: string
                         maxLength: 64
                         description: Maximum age.
-                  description: Depends on the filter kind.
-                  x-kubernetes-preserve-unknown-fields: true
                 url:
                   type: string
                   maxLength: 8192
@@ -319,6 +305,8 @@ spec:
                   format: int32
                 mtls:
                   type: object
+                  description: Depends on the filter kind.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     certBase64:
                       description: Client certificate as base64-encoded PEM.
@@ -336,58 +324,25 @@ spec:
                     insecureSkipVerify:
                       type: boolean
                       description: Disables the verification of server certificates.
-                  description: Depends on the filter kind.
-                  x-kubernetes-preserve-unknown-fields: true
                 pools:
                   maxItems: 64
                   type: array
                   items:
                     type: object
+                    description: A group of servers.
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       servers:
                         maxItems: 1000
                         type: array
                         items:
                           type: object
-                          properties:
-                            url:
-                              type: string
-                              maxLength: 2048
-                              description: Depends on the filter kind.
-                            tags:
-                              maxItems: 64
-                              type: array
-                              items:
-                                type: string
-                                maxLength: 256
-                                description: A tag.
-                              description: Tags that `serverTags` selects by.
-                              x-kubernetes-list-type: atomic
-                            weight:
-                              type: integer
-                              description: Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.
-                              format: int32
-                            keepHost:
-                              type: boolean
-                              description: Depends on the filter kind.
                           description: A server.
                           x-kubernetes-preserve-unknown-fields: true
                         description: Depends on the filter kind.
                         x-kubernetes-list-type: atomic
                       service:
                         type: object
-                        properties:
-                          name:
-                            type: string
-                            maxLength: 253
-                            description: Name of the Service.
-                          port:
-                            description: Port number or port name of the Service.
-                            x-kubernetes-int-or-string: true
-                          namespace:
-                            type: string
-                            maxLength: 253
-                            description: 'Namespace of the Service. Default: the namespace of this object.'
                         description: Kubernetes Service whose endpoints are the servers.
                         x-kubernetes-preserve-unknown-fields: true
                       serviceRegistry:
@@ -409,40 +364,9 @@ spec:
                         x-kubernetes-list-type: atomic
                       loadBalance:
                         type: object
+                        description: Load balancing between the servers.
+                        x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          policy:
-                            type: string
-                            description: Depends on the filter kind.
-                            maxLength: 1024
-                          headerHashKey:
-                            type: string
-                            maxLength: 1024
-                            description: Depends on the filter kind.
-                          hashKey:
-                            maxItems: 16
-                            type: array
-                            items:
-                              type: object
-                              properties:
-                                source:
-                                  type: string
-                                  description: Part of the request. `uri` is the path with the query.
-                                  maxLength: 1024
-                                name:
-                                  type: string
-                                  maxLength: 256
-                                  description: Name of the header, cookie or query parameter.
-                              x-kubernetes-preserve-unknown-fields: true
-                            description: 'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.'
-                            x-kubernetes-list-type: atomic
-                          slowStart:
-                            type: string
-                            maxLength: 64
-                            description: Time in which a new or recovered server grows from 10% to its full share.
-                          forwardKey:
-                            type: string
-                            maxLength: 1024
-                            description: Metadata with the address of the server, as `host:port`, for `forward`.
                           forwardTo:
                             maxItems: 1000
                             type: array
@@ -452,191 +376,27 @@ spec:
                               description: A host, a glob pattern or a network, with or without a port.
                             description: 'Servers that `forward` may reach. Default: all servers; in a cluster the list is required.'
                             x-kubernetes-list-type: atomic
-                          stickySession:
-                            type: object
-                            properties:
-                              mode:
-                                type: string
-                                description: '`DurationBased` sets a cookie for every client, `ApplicationBased` only once the server sets `appCookieName`. `CookieConsistentHash` sets none and hashes `appCookieName`.'
-                                maxLength: 1024
-                              appCookieName:
-                                type: string
-                                maxLength: 1024
-                                description: Cookie of the application, for `CookieConsistentHash` and `ApplicationBased`.
-                              lbCookieName:
-                                type: string
-                                maxLength: 1024
-                                description: Name of the cookie that the gateway sets.
-                              lbCookieExpire:
-                                type: string
-                                maxLength: 64
-                                description: Lifetime of that cookie. `0s` means until the browser closes.
-                              lbCookiePath:
-                                type: string
-                                maxLength: 1024
-                                description: '`Path` of that cookie. Default: `/`.'
-                              lbCookieDomain:
-                                type: string
-                                maxLength: 253
-                                description: '`Domain` of that cookie. Default: only the requested host.'
-                              lbCookieSameSite:
-                                type: string
-                                description: '`SameSite` of that cookie.'
-                                maxLength: 1024
-                              lbCookieSecure:
-                                type: boolean
-                                description: 'Marks that cookie `Secure`. Default: over HTTPS, and where browsers require it.'
-                              lbCookieHttpOnly:
-                                type: boolean
-                                description: 'Hides that cookie from scripts. Default: true.'
-                              lbCookieRefresh:
-                                type: boolean
-                                description: 'Renews that cookie with every response in `DurationBased` mode. Default: true.'
-                              changeOnFailure:
-                                type: boolean
-                                description: 'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.'
-                              rebalance:
-                                type: boolean
-                                description: 'Moves a fair share of the existing sessions to servers that join. Default: false.'
-                            description: Keeps each client on the same server.
-                            x-kubernetes-preserve-unknown-fields: true
-                          healthCheck:
-                            type: object
-                            properties:
-                              interval:
-                                type: string
-                                maxLength: 64
-                                description: Interval between checks.
-                              timeout:
-                                type: string
-                                maxLength: 64
-                                description: Timeout of a check.
-                              fails:
-                                type: integer
-                                description: Consecutive failures after which a server is unhealthy.
-                                format: int32
-                              passes:
-                                type: integer
-                                description: Consecutive successes after which it is healthy again.
-                                format: int32
-                              pass:
-                                type: integer
-                                description: Replaces `passes`; Easegress's manual uses this name.
-                                format: int32
-                              path:
-                                type: string
-                                maxLength: 2048
-                                description: Older name of `uri`.
-                            description: Older place of the `healthCheck` of the pool, which takes precedence.
-                            x-kubernetes-preserve-unknown-fields: true
-                        description: Load balancing between the servers.
-                        x-kubernetes-preserve-unknown-fields: true
                       filter:
                         type: object
+                        description: Depends on the filter kind.
+                        x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          policy:
-                            type: string
-                            description: Depends on the filter kind.
-                            maxLength: 1024
                           headers:
                             type: object
                             description: Depends on the filter kind.
                             maxProperties: 64
                             additionalProperties:
                               type: object
-                              properties:
-                                exact:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Matches exactly this text.
-                                prefix:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Matches text that starts with this.
-                                regex:
-                                  type: string
-                                  maxLength: 4096
-                                  description: Regular expression (RE2) to search for; not anchored.
-                                empty:
-                                  type: boolean
-                                  description: Matches if the value is missing or empty. Excludes the other three fields.
                               description: Condition on a string.
                               x-kubernetes-preserve-unknown-fields: true
-                          matchAllHeaders:
-                            type: boolean
-                            description: Requires all conditions in `headers` to match.
-                          methods:
-                            maxItems: 64
-                            type: array
-                            items:
-                              type: object
-                              properties:
-                                exact:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Matches exactly this text.
-                                prefix:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Matches text that starts with this.
-                                regex:
-                                  type: string
-                                  maxLength: 4096
-                                  description: Regular expression (RE2) to search for; not anchored.
-                                empty:
-                                  type: boolean
-                                  description: Matches if the value is missing or empty. Excludes the other three fields.
-                              description: Condition on a string.
-                              x-kubernetes-preserve-unknown-fields: true
-                            description: Conditions on the method, such as `/shop.Orders/List`; one match is enough. If `headers` is set as well, both must match.
-                            x-kubernetes-list-type: atomic
-                          permil:
-                            type: integer
-                            description: Depends on the filter kind.
-                            format: int32
-                          headerHashKey:
-                            type: string
-                            maxLength: 1024
-                            description: Depends on the filter kind.
                           urls:
                             maxItems: 64
                             type: array
                             items:
                               type: object
-                              properties:
-                                methods:
-                                  maxItems: 9
-                                  type: array
-                                  items:
-                                    type: string
-                                    maxLength: 1024
-                                  description: Methods to match; empty matches any.
-                                  x-kubernetes-list-type: atomic
-                                url:
-                                  type: object
-                                  properties:
-                                    exact:
-                                      type: string
-                                      maxLength: 1024
-                                      description: Matches exactly this text.
-                                    prefix:
-                                      type: string
-                                      maxLength: 1024
-                                      description: Matches text that starts with this.
-                                    regex:
-                                      type: string
-                                      maxLength: 4096
-                                      description: Regular expression (RE2) to search for; not anchored.
-                                    empty:
-                                      type: boolean
-                                      description: Matches if the value is missing or empty. Excludes the other three fields.
-                                  description: Condition on the request path.
-                                  x-kubernetes-preserve-unknown-fields: true
                               x-kubernetes-preserve-unknown-fields: true
                             description: Conditions on method and path; one match is enough. If `headers` is set as well, both must match.
                             x-kubernetes-list-type: atomic
-                        description: Depends on the filter kind.
-                        x-kubernetes-preserve-unknown-fields: true
                       circuitBreakerPolicy:
                         type: string
                         maxLength: 1024
@@ -647,31 +407,9 @@ spec:
                         description: Name of a `RateLimiter` policy of the pipeline.
                       healthCheck:
                         type: object
+                        description: Active health checks.
+                        x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          interval:
-                            type: string
-                            maxLength: 64
-                            description: Interval between checks.
-                          timeout:
-                            type: string
-                            maxLength: 64
-                            description: Timeout of a check.
-                          fails:
-                            type: integer
-                            description: Consecutive failures after which a server is unhealthy.
-                            format: int32
-                          passes:
-                            type: integer
-                            description: Consecutive successes after which it is healthy again.
-                            format: int32
-                          pass:
-                            type: integer
-                            description: Replaces `passes`; Easegress's manual uses this name.
-                            format: int32
-                          port:
-                            type: integer
-                            description: 'Port to check. Default: the port of the server.'
-                            format: int32
                           headers:
                             type: object
                             description: Request headers; `Host` overrides the host.
@@ -680,205 +418,24 @@ spec:
                               type: string
                               maxLength: 8192
                               description: Value.
-                          grpc:
-                            type: object
-                            properties:
-                              service:
-                                type: string
-                                maxLength: 1024
-                                description: 'Service to ask about. Default: the whole server.'
-                            description: Checks with the gRPC health protocol (`grpc.health.v1`).
-                            x-kubernetes-preserve-unknown-fields: true
-                          uri:
-                            type: string
-                            maxLength: 2048
-                            description: 'Path and query to request. Default: the path of the server URL.'
-                          path:
-                            type: string
-                            maxLength: 2048
-                            description: Older name of `uri`.
-                          method:
-                            type: string
-                            maxLength: 32
-                            description: Request method.
-                          body:
-                            type: string
-                            maxLength: 65536
-                            description: Request body.
-                          username:
-                            type: string
-                            maxLength: 1024
-                            description: User for basic authentication.
-                          password:
-                            type: string
-                            maxLength: 1024
-                            description: Password for basic authentication.
                           match:
                             type: object
+                            description: Conditions that a healthy response meets.
+                            x-kubernetes-preserve-unknown-fields: true
                             properties:
-                              statusCodes:
-                                maxItems: 64
-                                type: array
-                                items:
-                                  maxItems: 2
-                                  type: array
-                                  items:
-                                    type: integer
-                                    description: A status code.
-                                    format: int32
-                                  description: First and last code of a range.
-                                  x-kubernetes-list-type: atomic
-                                description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
-                                x-kubernetes-list-type: atomic
                               headers:
                                 maxItems: 64
                                 type: array
                                 items:
                                   type: object
-                                  properties:
-                                    name:
-                                      type: string
-                                      maxLength: 1024
-                                      description: Name of the header.
-                                    value:
-                                      type: string
-                                      maxLength: 1024
-                                      description: Text or regular expression.
-                                    type:
-                                      type: string
-                                      description: How to compare `value`.
-                                      maxLength: 1024
                                   x-kubernetes-preserve-unknown-fields: true
                                 description: Headers that must all match.
                                 x-kubernetes-list-type: atomic
-                              body:
-                                type: object
-                                properties:
-                                  value:
-                                    type: string
-                                    maxLength: 4096
-                                    description: Text or regular expression.
-                                  type:
-                                    type: string
-                                    description: How to compare `value`.
-                                    maxLength: 1024
-                                description: Text that the body must contain.
-                                x-kubernetes-preserve-unknown-fields: true
-                            description: Conditions that a healthy response meets.
-                            x-kubernetes-preserve-unknown-fields: true
                           http:
                             type: object
-                            properties:
-                              port:
-                                type: integer
-                                description: 'Port to check. Default: the port of the server.'
-                                format: int32
-                              uri:
-                                type: string
-                                maxLength: 2048
-                                description: 'Path and query to request. Default: the path of the server URL.'
-                              path:
-                                type: string
-                                maxLength: 2048
-                                description: Older name of `uri`.
-                              method:
-                                type: string
-                                maxLength: 32
-                                description: Request method.
-                              headers:
-                                type: object
-                                description: Request headers; `Host` overrides the host.
-                                maxProperties: 64
-                                additionalProperties:
-                                  type: string
-                                  maxLength: 8192
-                                  description: Value.
-                              body:
-                                type: string
-                                maxLength: 65536
-                                description: Request body.
-                              username:
-                                type: string
-                                maxLength: 1024
-                                description: User for basic authentication.
-                              password:
-                                type: string
-                                maxLength: 1024
-                                description: Password for basic authentication.
-                              match:
-                                type: object
-                                properties:
-                                  statusCodes:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      maxItems: 2
-                                      type: array
-                                      items:
-                                        type: integer
-                                        description: A status code.
-                                        format: int32
-                                      description: First and last code of a range.
-                                      x-kubernetes-list-type: atomic
-                                    description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
-                                    x-kubernetes-list-type: atomic
-                                  headers:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      type: object
-                                      properties:
-                                        name:
-                                          type: string
-                                          maxLength: 1024
-                                          description: Name of the header.
-                                        value:
-                                          type: string
-                                          maxLength: 1024
-                                          description: Text or regular expression.
-                                        type:
-                                          type: string
-                                          description: How to compare `value`.
-                                          maxLength: 1024
-                                      x-kubernetes-preserve-unknown-fields: true
-                                    description: Headers that must all match.
-                                    x-kubernetes-list-type: atomic
-                                  body:
-                                    type: object
-                                    properties:
-                                      value:
-                                        type: string
-                                        maxLength: 4096
-                                        description: Text or regular expression.
-                                      type:
-                                        type: string
-                                        description: How to compare `value`.
-                                        maxLength: 1024
-                                    description: Text that the body must contain.
-                                    x-kubernetes-preserve-unknown-fields: true
-                                description: Conditions that a healthy response meets.
-                                x-kubernetes-preserve-unknown-fields: true
                             description: Checks with a plain request. With `ws`, both must pass.
                             x-kubernetes-preserve-unknown-fields: true
-                          ws:
-                            type: object
                             properties:
-                              port:
-                                type: integer
-                                description: 'Port to check. Default: the port of the server.'
-                                format: int32
-                              uri:
-                                type: string
-                                maxLength: 2048
-                                description: 'Path and query to request. Default: the path of the server URL.'
-                              path:
-                                type: string
-                                maxLength: 2048
-                                description: Older name of `uri`.
-                              method:
-                                type: string
-                                maxLength: 32
-                                description: Request method.
                               headers:
                                 type: object
                                 description: Request headers; `Host` overrides the host.
@@ -887,94 +444,47 @@ spec:
                                   type: string
                                   maxLength: 8192
                                   description: Value.
-                              body:
-                                type: string
-                                maxLength: 65536
-                                description: Request body.
-                              username:
-                                type: string
-                                maxLength: 1024
-                                description: User for basic authentication.
-                              password:
-                                type: string
-                                maxLength: 1024
-                                description: Password for basic authentication.
                               match:
                                 type: object
+                                description: Conditions that a healthy response meets.
+                                x-kubernetes-preserve-unknown-fields: true
                                 properties:
-                                  statusCodes:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      maxItems: 2
-                                      type: array
-                                      items:
-                                        type: integer
-                                        description: A status code.
-                                        format: int32
-                                      description: First and last code of a range.
-                                      x-kubernetes-list-type: atomic
-                                    description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
-                                    x-kubernetes-list-type: atomic
                                   headers:
                                     maxItems: 64
                                     type: array
                                     items:
                                       type: object
-                                      properties:
-                                        name:
-                                          type: string
-                                          maxLength: 1024
-                                          description: Name of the header.
-                                        value:
-                                          type: string
-                                          maxLength: 1024
-                                          description: Text or regular expression.
-                                        type:
-                                          type: string
-                                          description: How to compare `value`.
-                                          maxLength: 1024
                                       x-kubernetes-preserve-unknown-fields: true
                                     description: Headers that must all match.
                                     x-kubernetes-list-type: atomic
-                                  body:
-                                    type: object
-                                    properties:
-                                      value:
-                                        type: string
-                                        maxLength: 4096
-                                        description: Text or regular expression.
-                                      type:
-                                        type: string
-                                        description: How to compare `value`.
-                                        maxLength: 1024
-                                    description: Text that the body must contain.
-                                    x-kubernetes-preserve-unknown-fields: true
-                                description: Conditions that a healthy response meets.
-                                x-kubernetes-preserve-unknown-fields: true
+                          ws:
+                            type: object
                             description: Checks with a WebSocket handshake.
                             x-kubernetes-preserve-unknown-fields: true
-                        description: Active health checks.
-                        x-kubernetes-preserve-unknown-fields: true
+                            properties:
+                              headers:
+                                type: object
+                                description: Request headers; `Host` overrides the host.
+                                maxProperties: 64
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 8192
+                                  description: Value.
+                              match:
+                                type: object
+                                description: Conditions that a healthy response meets.
+                                x-kubernetes-preserve-unknown-fields: true
+                                properties:
+                                  headers:
+                                    maxItems: 64
+                                    type: array
+                                    items:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    description: Headers that must all match.
+                                    x-kubernetes-list-type: atomic
                       outlierDetection:
                         type: object
-                        properties:
-                          consecutiveFailures:
-                            type: integer
-                            description: Failed requests in a row after which a server is ejected.
-                            format: int32
-                          ejectionTime:
-                            type: string
-                            maxLength: 64
-                            description: Length of the first ejection; each further one lasts this much longer.
-                          maxEjectionTime:
-                            type: string
-                            maxLength: 64
-                            description: Length at which ejections stop growing.
-                          maxEjectionPercent:
-                            type: integer
-                            description: Share of the servers that may be ejected at once. One always may, but never the last one.
-                            format: int32
                         description: Takes servers out of the pool for a while when their requests fail.
                         x-kubernetes-preserve-unknown-fields: true
                       maxConcurrentRequests:
@@ -1027,140 +537,10 @@ spec:
                         x-kubernetes-list-type: atomic
                       memoryCache:
                         type: object
-                        properties:
-                          expiration:
-                            type: string
-                            maxLength: 64
-                            description: 'Lifetime of responses for which the server states none. Default: they are not cached.'
-                          maxEntryBytes:
-                            type: integer
-                            description: 'Maximum size in bytes of a response body to cache. Default: 4 MiB.'
-                            format: int64
-                          codes:
-                            maxItems: 500
-                            type: array
-                            items:
-                              type: integer
-                              description: A status code.
-                              format: int32
-                            description: 'Status codes to cache. Default: all that HTTP allows.'
-                            x-kubernetes-list-type: atomic
-                          methods:
-                            maxItems: 9
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 1024
-                            description: 'Request methods to cache. Only `GET` and `HEAD` can be cached. Default: both.'
-                            x-kubernetes-list-type: atomic
-                          maxExpiration:
-                            type: string
-                            maxLength: 64
-                            description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
-                          errorExpiration:
-                            type: string
-                            maxLength: 64
-                            description: A shorter `expiration` for status codes from 400.
-                          staleWhileRevalidate:
-                            type: string
-                            maxLength: 64
-                            description: How long an expired response is served while it is refreshed, unless the server states it.
-                          staleIfError:
-                            type: string
-                            maxLength: 64
-                            description: How long an expired response is served if the server fails, unless the server states it.
-                          maxWait:
-                            type: string
-                            maxLength: 64
-                            description: 'How long requests wait for a response that is already being fetched. Default: 10s; 0s disables waiting.'
-                          keyHeaders:
-                            maxItems: 64
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 1024
-                              description: A header name.
-                            description: Request headers that select a response, besides `Vary`.
-                            x-kubernetes-list-type: atomic
-                          ignoreQuery:
-                            maxItems: 256
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 256
-                              description: A name, or a prefix followed by `*`.
-                            description: Query parameters that do not affect the response.
-                            x-kubernetes-list-type: atomic
-                          ignoreCookies:
-                            maxItems: 256
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 256
-                              description: A name, or a prefix followed by `*`.
-                            description: Cookies that do not affect the response.
-                            x-kubernetes-list-type: atomic
-                          ignoreClientCacheControl:
-                            type: boolean
-                            description: Ignores `Cache-Control` and `Pragma` of requests.
-                          ignoreServerCacheControl:
-                            type: boolean
-                            description: Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.
-                          shareAuthenticated:
-                            type: boolean
-                            description: Shares responses among the users that a filter has authenticated, even without `public`.
                         description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
                         x-kubernetes-preserve-unknown-fields: true
                       compression:
                         type: object
-                        properties:
-                          minLength:
-                            type: integer
-                            description: Minimum size in bytes of a response to compress. Responses of unknown size are always compressed.
-                            format: int64
-                          encodings:
-                            maxItems: 3
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 1024
-                            description: 'Encodings to offer, in order of preference. Default: `zstd`, `br`, `gzip`.'
-                            x-kubernetes-list-type: atomic
-                          contentTypes:
-                            maxItems: 256
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 256
-                              description: A media type or a pattern.
-                            description: 'Content types to compress, such as `application/json`, `text/*` or `*+xml`. Default: text formats.'
-                            x-kubernetes-list-type: atomic
-                          excludedContentTypes:
-                            maxItems: 256
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 256
-                              description: A media type or a pattern.
-                            description: Content types that are never compressed.
-                            x-kubernetes-list-type: atomic
-                          levels:
-                            type: object
-                            properties:
-                              gzip:
-                                type: integer
-                                description: 'Level of gzip. Default: 4.'
-                                format: int32
-                              br:
-                                type: integer
-                                description: 'Level of brotli. Default: 4.'
-                                format: int32
-                              zstd:
-                                type: integer
-                                description: 'Level of zstd. Default: 3.'
-                                format: int32
-                            description: Higher levels make responses smaller and take more CPU.
-                            x-kubernetes-preserve-unknown-fields: true
                         description: Compresses responses of this pool. It overrides `compression` of the filter.
                         x-kubernetes-preserve-unknown-fields: true
                       serverMaxBodySize:
@@ -1194,8 +574,6 @@ spec:
                       insecureSkipVerify:
                         type: boolean
                         description: Lets pages of all websites connect. Certificates are not affected.
-                    description: A group of servers.
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Exactly one main pool, which has no `filter`, and any number of candidate pools.
                   x-kubernetes-list-type: atomic
                 borrowTimeout:
@@ -1230,6 +608,7 @@ spec:
                   type: array
                   items:
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       etcdKey:
                         type: string
@@ -1239,7 +618,6 @@ spec:
                         type: string
                         maxLength: 1024
                         description: Request header that gets its value.
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Headers to set. They replace headers of the same name.
                   x-kubernetes-list-type: atomic
                 headerMap:
@@ -1247,6 +625,7 @@ spec:
                   type: array
                   items:
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       header:
                         type: string
@@ -1256,7 +635,6 @@ spec:
                         type: string
                         maxLength: 1024
                         description: Name of the top-level property in the body.
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Headers to copy. If several have the same property, the last one that is present in the request wins.
                   x-kubernetes-list-type: atomic
                 backend:
@@ -1270,6 +648,8 @@ spec:
                   x-kubernetes-list-type: atomic
                 topic:
                   type: object
+                  description: 'The topic: a fixed text, or one from a header.'
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     default:
                       type: string
@@ -1277,17 +657,12 @@ spec:
                       description: The topic for requests without such a header.
                     dynamic:
                       type: object
-                      properties:
-                        header:
-                          type: string
-                          maxLength: 1024
-                          description: Request header that contains the topic.
                       description: Takes the topic from the request.
                       x-kubernetes-preserve-unknown-fields: true
-                  description: 'The topic: a fixed text, or one from a header.'
-                  x-kubernetes-preserve-unknown-fields: true
                 key:
                   type: object
+                  description: 'The key: a fixed text, or one from a header.'
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     default:
                       type: string
@@ -1295,20 +670,15 @@ spec:
                       description: The key for requests without such a header.
                     dynamic:
                       type: object
-                      properties:
-                        header:
-                          type: string
-                          maxLength: 1024
-                          description: Request header that contains the key.
                       description: Takes the key from the request.
                       x-kubernetes-preserve-unknown-fields: true
-                  description: 'The key: a fixed text, or one from a header.'
-                  x-kubernetes-preserve-unknown-fields: true
                 sync:
                   type: boolean
                   description: 'Responds when a broker has the message: 200, or 500 if that fails.'
                 tls:
                   type: object
+                  description: Connects to the brokers with TLS. `{}` verifies their certificates with the system's CAs.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     certBase64:
                       description: Client certificate as base64-encoded PEM.
@@ -1326,10 +696,10 @@ spec:
                     insecureSkipVerify:
                       type: boolean
                       description: Disables the verification of server certificates.
-                  description: Connects to the brokers with TLS. `{}` verifies their certificates with the system's CAs.
-                  x-kubernetes-preserve-unknown-fields: true
                 sasl:
                   type: object
+                  description: Authenticates to the brokers.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     mechanism:
                       type: string
@@ -1341,54 +711,26 @@ spec:
                     password:
                       description: Password or API secret.
                       x-kubernetes-preserve-unknown-fields: true
-                  description: Authenticates to the brokers.
-                  x-kubernetes-preserve-unknown-fields: true
                 rules:
                   maxItems: 1000
                   type: array
                   items:
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       match:
                         type: object
+                        description: Requests that the rule answers; empty matches all.
+                        x-kubernetes-preserve-unknown-fields: true
                         properties:
-                          path:
-                            type: string
-                            maxLength: 4096
-                            description: Matches exactly this path.
-                          pathPrefix:
-                            type: string
-                            maxLength: 4096
-                            description: Matches paths that start with this text.
                           headers:
                             type: object
                             description: Conditions on request headers, by name. One match is enough unless `matchAllHeaders` is set.
                             maxProperties: 64
                             additionalProperties:
                               type: object
-                              properties:
-                                exact:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Matches exactly this text.
-                                prefix:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Matches text that starts with this.
-                                regex:
-                                  type: string
-                                  maxLength: 4096
-                                  description: Regular expression (RE2) to search for; not anchored.
-                                empty:
-                                  type: boolean
-                                  description: Matches if the value is missing or empty. Excludes the other three fields.
                               description: Condition on a string.
                               x-kubernetes-preserve-unknown-fields: true
-                          matchAllHeaders:
-                            type: boolean
-                            description: Requires all conditions in `headers` to match.
-                        description: Requests that the rule answers; empty matches all.
-                        x-kubernetes-preserve-unknown-fields: true
                       code:
                         type: integer
                         description: Status code of the response.
@@ -1408,7 +750,6 @@ spec:
                         type: string
                         maxLength: 64
                         description: Delay before the response.
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Rules, tried in order; the first match answers.
                   x-kubernetes-list-type: atomic
                 cookieName:
@@ -1483,51 +824,20 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 mirrorPool:
                   type: object
+                  description: Receives a copy of the requests that match its `filter`. Its responses are discarded.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     servers:
                       maxItems: 1000
                       type: array
                       items:
                         type: object
-                        properties:
-                          url:
-                            type: string
-                            maxLength: 2048
-                            description: URL of the server. A path in it is prepended to the request path. `h2c://` means HTTP/2 without TLS.
-                          tags:
-                            maxItems: 64
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 256
-                              description: A tag.
-                            description: Tags that `serverTags` selects by.
-                            x-kubernetes-list-type: atomic
-                          weight:
-                            type: integer
-                            description: Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.
-                            format: int32
-                          keepHost:
-                            type: boolean
-                            description: Always sends the client's `Host` to this server.
                         description: A server.
                         x-kubernetes-preserve-unknown-fields: true
                       description: Servers by URL.
                       x-kubernetes-list-type: atomic
                     service:
                       type: object
-                      properties:
-                        name:
-                          type: string
-                          maxLength: 253
-                          description: Name of the Service.
-                        port:
-                          description: Port number or port name of the Service.
-                          x-kubernetes-int-or-string: true
-                        namespace:
-                          type: string
-                          maxLength: 253
-                          description: 'Namespace of the Service. Default: the namespace of this object.'
                       description: Kubernetes Service whose endpoints are the servers.
                       x-kubernetes-preserve-unknown-fields: true
                     serviceRegistry:
@@ -1553,196 +863,29 @@ spec:
                       maxLength: 1024
                     loadBalance:
                       type: object
-                      properties:
-                        policy:
-                          type: string
-                          description: How a server is selected.
-                          maxLength: 1024
-                        headerHashKey:
-                          type: string
-                          maxLength: 1024
-                          description: Header to hash for `headerHash`.
-                        hashKey:
-                          maxItems: 16
-                          type: array
-                          items:
-                            type: object
-                            properties:
-                              source:
-                                type: string
-                                description: Part of the request. `uri` is the path with the query.
-                                maxLength: 1024
-                              name:
-                                type: string
-                                maxLength: 256
-                                description: Name of the header, cookie or query parameter.
-                            x-kubernetes-preserve-unknown-fields: true
-                          description: 'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.'
-                          x-kubernetes-list-type: atomic
-                        slowStart:
-                          type: string
-                          maxLength: 64
-                          description: Time in which a new or recovered server grows from 10% to its full share.
-                        stickySession:
-                          type: object
-                          properties:
-                            mode:
-                              type: string
-                              description: '`DurationBased` sets a cookie for every client, `ApplicationBased` only once the server sets `appCookieName`. `CookieConsistentHash` sets none and hashes `appCookieName`.'
-                              maxLength: 1024
-                            appCookieName:
-                              type: string
-                              maxLength: 1024
-                              description: Cookie of the application, for `CookieConsistentHash` and `ApplicationBased`.
-                            lbCookieName:
-                              type: string
-                              maxLength: 1024
-                              description: Name of the cookie that the gateway sets.
-                            lbCookieExpire:
-                              type: string
-                              maxLength: 64
-                              description: Lifetime of that cookie. `0s` means until the browser closes.
-                            lbCookiePath:
-                              type: string
-                              maxLength: 1024
-                              description: '`Path` of that cookie. Default: `/`.'
-                            lbCookieDomain:
-                              type: string
-                              maxLength: 253
-                              description: '`Domain` of that cookie. Default: only the requested host.'
-                            lbCookieSameSite:
-                              type: string
-                              description: '`SameSite` of that cookie.'
-                              maxLength: 1024
-                            lbCookieSecure:
-                              type: boolean
-                              description: 'Marks that cookie `Secure`. Default: over HTTPS, and where browsers require it.'
-                            lbCookieHttpOnly:
-                              type: boolean
-                              description: 'Hides that cookie from scripts. Default: true.'
-                            lbCookieRefresh:
-                              type: boolean
-                              description: 'Renews that cookie with every response in `DurationBased` mode. Default: true.'
-                            changeOnFailure:
-                              type: boolean
-                              description: 'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.'
-                            rebalance:
-                              type: boolean
-                              description: 'Moves a fair share of the existing sessions to servers that join. Default: false.'
-                          description: Keeps each client on the same server.
-                          x-kubernetes-preserve-unknown-fields: true
-                        healthCheck:
-                          type: object
-                          properties:
-                            interval:
-                              type: string
-                              maxLength: 64
-                              description: Interval between checks.
-                            timeout:
-                              type: string
-                              maxLength: 64
-                              description: Timeout of a check.
-                            fails:
-                              type: integer
-                              description: Consecutive failures after which a server is unhealthy.
-                              format: int32
-                            passes:
-                              type: integer
-                              description: Consecutive successes after which it is healthy again.
-                              format: int32
-                            pass:
-                              type: integer
-                              description: Replaces `passes`; Easegress's manual uses this name.
-                              format: int32
-                            path:
-                              type: string
-                              maxLength: 2048
-                              description: Older name of `uri`.
-                          description: Older place of the `healthCheck` of the pool, which takes precedence.
-                          x-kubernetes-preserve-unknown-fields: true
                       description: Load balancing between the servers.
                       x-kubernetes-preserve-unknown-fields: true
                     filter:
                       type: object
+                      description: Makes this a candidate pool, which handles only matching requests.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        policy:
-                          type: string
-                          description: '`general` (or empty) matches headers and URLs; the other policies select `permil` of the requests.'
-                          maxLength: 1024
                         headers:
                           type: object
                           description: Conditions on request headers, by name. One match is enough unless `matchAllHeaders` is set.
                           maxProperties: 64
                           additionalProperties:
                             type: object
-                            properties:
-                              exact:
-                                type: string
-                                maxLength: 1024
-                                description: Matches exactly this text.
-                              prefix:
-                                type: string
-                                maxLength: 1024
-                                description: Matches text that starts with this.
-                              regex:
-                                type: string
-                                maxLength: 4096
-                                description: Regular expression (RE2) to search for; not anchored.
-                              empty:
-                                type: boolean
-                                description: Matches if the value is missing or empty. Excludes the other three fields.
                             description: Condition on a string.
                             x-kubernetes-preserve-unknown-fields: true
-                        matchAllHeaders:
-                          type: boolean
-                          description: Requires all conditions in `headers` to match.
                         urls:
                           maxItems: 64
                           type: array
                           items:
                             type: object
-                            properties:
-                              methods:
-                                maxItems: 9
-                                type: array
-                                items:
-                                  type: string
-                                  maxLength: 1024
-                                description: Methods to match; empty matches any.
-                                x-kubernetes-list-type: atomic
-                              url:
-                                type: object
-                                properties:
-                                  exact:
-                                    type: string
-                                    maxLength: 1024
-                                    description: Matches exactly this text.
-                                  prefix:
-                                    type: string
-                                    maxLength: 1024
-                                    description: Matches text that starts with this.
-                                  regex:
-                                    type: string
-                                    maxLength: 4096
-                                    description: Regular expression (RE2) to search for; not anchored.
-                                  empty:
-                                    type: boolean
-                                    description: Matches if the value is missing or empty. Excludes the other three fields.
-                                description: Condition on the request path.
-                                x-kubernetes-preserve-unknown-fields: true
                             x-kubernetes-preserve-unknown-fields: true
                           description: Conditions on method and path; one match is enough. If `headers` is set as well, both must match.
                           x-kubernetes-list-type: atomic
-                        permil:
-                          type: integer
-                          description: Requests to select out of 1,000, for policies other than `general`.
-                          format: int32
-                        headerHashKey:
-                          type: string
-                          maxLength: 1024
-                          description: Header to hash for `headerHash`.
-                      description: Makes this a candidate pool, which handles only matching requests.
-                      x-kubernetes-preserve-unknown-fields: true
                     timeout:
                       type: string
                       maxLength: 64
@@ -1774,140 +917,10 @@ spec:
                       x-kubernetes-list-type: atomic
                     memoryCache:
                       type: object
-                      properties:
-                        expiration:
-                          type: string
-                          maxLength: 64
-                          description: 'Lifetime of responses for which the server states none. Default: they are not cached.'
-                        maxEntryBytes:
-                          type: integer
-                          description: 'Maximum size in bytes of a response body to cache. Default: 4 MiB.'
-                          format: int64
-                        codes:
-                          maxItems: 500
-                          type: array
-                          items:
-                            type: integer
-                            description: A status code.
-                            format: int32
-                          description: 'Status codes to cache. Default: all that HTTP allows.'
-                          x-kubernetes-list-type: atomic
-                        methods:
-                          maxItems: 9
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                          description: 'Request methods to cache. Only `GET` and `HEAD` can be cached. Default: both.'
-                          x-kubernetes-list-type: atomic
-                        maxExpiration:
-                          type: string
-                          maxLength: 64
-                          description: 'Upper limit for lifetimes that the server states. Default: `expiration`.'
-                        errorExpiration:
-                          type: string
-                          maxLength: 64
-                          description: A shorter `expiration` for status codes from 400.
-                        staleWhileRevalidate:
-                          type: string
-                          maxLength: 64
-                          description: How long an expired response is served while it is refreshed, unless the server states it.
-                        staleIfError:
-                          type: string
-                          maxLength: 64
-                          description: How long an expired response is served if the server fails, unless the server states it.
-                        maxWait:
-                          type: string
-                          maxLength: 64
-                          description: 'How long requests wait for a response that is already being fetched. Default: 10s; 0s disables waiting.'
-                        keyHeaders:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: A header name.
-                          description: Request headers that select a response, besides `Vary`.
-                          x-kubernetes-list-type: atomic
-                        ignoreQuery:
-                          maxItems: 256
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 256
-                            description: A name, or a prefix followed by `*`.
-                          description: Query parameters that do not affect the response.
-                          x-kubernetes-list-type: atomic
-                        ignoreCookies:
-                          maxItems: 256
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 256
-                            description: A name, or a prefix followed by `*`.
-                          description: Cookies that do not affect the response.
-                          x-kubernetes-list-type: atomic
-                        ignoreClientCacheControl:
-                          type: boolean
-                          description: Ignores `Cache-Control` and `Pragma` of requests.
-                        ignoreServerCacheControl:
-                          type: boolean
-                          description: Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.
-                        shareAuthenticated:
-                          type: boolean
-                          description: Shares responses among the users that a filter has authenticated, even without `public`.
                       description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
                       x-kubernetes-preserve-unknown-fields: true
                     compression:
                       type: object
-                      properties:
-                        minLength:
-                          type: integer
-                          description: Minimum size in bytes of a response to compress. Responses of unknown size are always compressed.
-                          format: int64
-                        encodings:
-                          maxItems: 3
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                          description: 'Encodings to offer, in order of preference. Default: `zstd`, `br`, `gzip`.'
-                          x-kubernetes-list-type: atomic
-                        contentTypes:
-                          maxItems: 256
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 256
-                            description: A media type or a pattern.
-                          description: 'Content types to compress, such as `application/json`, `text/*` or `*+xml`. Default: text formats.'
-                          x-kubernetes-list-type: atomic
-                        excludedContentTypes:
-                          maxItems: 256
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 256
-                            description: A media type or a pattern.
-                          description: Content types that are never compressed.
-                          x-kubernetes-list-type: atomic
-                        levels:
-                          type: object
-                          properties:
-                            gzip:
-                              type: integer
-                              description: 'Level of gzip. Default: 4.'
-                              format: int32
-                            br:
-                              type: integer
-                              description: 'Level of brotli. Default: 4.'
-                              format: int32
-                            zstd:
-                              type: integer
-                              description: 'Level of zstd. Default: 3.'
-                              format: int32
-                          description: Higher levels make responses smaller and take more CPU.
-                          x-kubernetes-preserve-unknown-fields: true
                       description: Compresses responses of this pool. It overrides `compression` of the filter.
                       x-kubernetes-preserve-unknown-fields: true
                     serverMaxBodySize:
@@ -1916,43 +929,9 @@ spec:
                       format: int64
                     healthCheck:
                       type: object
+                      description: Active health checks.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        interval:
-                          type: string
-                          maxLength: 64
-                          description: Interval between checks.
-                        timeout:
-                          type: string
-                          maxLength: 64
-                          description: Timeout of a check.
-                        fails:
-                          type: integer
-                          description: Consecutive failures after which a server is unhealthy.
-                          format: int32
-                        passes:
-                          type: integer
-                          description: Consecutive successes after which it is healthy again.
-                          format: int32
-                        pass:
-                          type: integer
-                          description: Replaces `passes`; Easegress's manual uses this name.
-                          format: int32
-                        port:
-                          type: integer
-                          description: 'Port to check. Default: the port of the server.'
-                          format: int32
-                        uri:
-                          type: string
-                          maxLength: 2048
-                          description: 'Path and query to request. Default: the path of the server URL.'
-                        path:
-                          type: string
-                          maxLength: 2048
-                          description: Older name of `uri`.
-                        method:
-                          type: string
-                          maxLength: 32
-                          description: Request method.
                         headers:
                           type: object
                           description: Request headers; `Host` overrides the host.
@@ -1961,101 +940,21 @@ spec:
                             type: string
                             maxLength: 8192
                             description: Value.
-                        body:
-                          type: string
-                          maxLength: 65536
-                          description: Request body.
-                        username:
-                          type: string
-                          maxLength: 1024
-                          description: User for basic authentication.
-                        password:
-                          type: string
-                          maxLength: 1024
-                          description: Password for basic authentication.
                         match:
                           type: object
+                          description: Conditions that a healthy response meets.
+                          x-kubernetes-preserve-unknown-fields: true
                           properties:
-                            statusCodes:
-                              maxItems: 64
-                              type: array
-                              items:
-                                maxItems: 2
-                                type: array
-                                items:
-                                  type: integer
-                                  description: A status code.
-                                  format: int32
-                                description: First and last code of a range.
-                                x-kubernetes-list-type: atomic
-                              description: 'Ranges of status codes that count as healthy. Default: 200 to 399, and 101 for `ws`.'
-                              x-kubernetes-list-type: atomic
                             headers:
                               maxItems: 64
                               type: array
                               items:
                                 type: object
-                                properties:
-                                  name:
-                                    type: string
-                                    maxLength: 1024
-                                    description: Name of the header.
-                                  value:
-                                    type: string
-                                    maxLength: 1024
-                                    description: Text or regular expression.
-                                  type:
-                                    type: string
-                                    description: How to compare `value`.
-                                    maxLength: 1024
                                 x-kubernetes-preserve-unknown-fields: true
                               description: Headers that must all match.
                               x-kubernetes-list-type: atomic
-                            body:
-                              type: object
-                              properties:
-                                value:
-                                  type: string
-                                  maxLength: 4096
-                                  description: Text or regular expression.
-                                type:
-                                  type: string
-                                  description: How to compare `value`.
-                                  maxLength: 1024
-                              description: Text that the body must contain.
-                              x-kubernetes-preserve-unknown-fields: true
-                          description: Conditions that a healthy response meets.
-                          x-kubernetes-preserve-unknown-fields: true
-                        grpc:
-                          type: object
-                          properties:
-                            service:
-                              type: string
-                              maxLength: 1024
-                              description: 'Service to ask about. Default: the whole server.'
-                          description: Checks with the gRPC health protocol (`grpc.health.v1`).
-                          x-kubernetes-preserve-unknown-fields: true
-                      description: Active health checks.
-                      x-kubernetes-preserve-unknown-fields: true
                     outlierDetection:
                       type: object
-                      properties:
-                        consecutiveFailures:
-                          type: integer
-                          description: Failed requests in a row after which a server is ejected.
-                          format: int32
-                        ejectionTime:
-                          type: string
-                          maxLength: 64
-                          description: Length of the first ejection; each further one lasts this much longer.
-                        maxEjectionTime:
-                          type: string
-                          maxLength: 64
-                          description: Length at which ejections stop growing.
-                        maxEjectionPercent:
-                          type: integer
-                          description: Share of the servers that may be ejected at once. One always may, but never the last one.
-                          format: int32
                       description: Takes servers out of the pool for a while when their requests fail.
                       x-kubernetes-preserve-unknown-fields: true
                     maxConcurrentRequests:
@@ -2088,10 +987,10 @@ spec:
                     setUpstreamHost:
                       type: boolean
                       description: Sends the host of the server URL instead of the client's `Host`.
-                  description: Receives a copy of the requests that match its `filter`. Its responses are discarded.
-                  x-kubernetes-preserve-unknown-fields: true
                 compression:
                   type: object
+                  description: Compresses responses for clients that accept it.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     minLength:
                       type: integer
@@ -2125,23 +1024,8 @@ spec:
                       x-kubernetes-list-type: atomic
                     levels:
                       type: object
-                      properties:
-                        gzip:
-                          type: integer
-                          description: 'Level of gzip. Default: 4.'
-                          format: int32
-                        br:
-                          type: integer
-                          description: 'Level of brotli. Default: 4.'
-                          format: int32
-                        zstd:
-                          type: integer
-                          description: 'Level of zstd. Default: 3.'
-                          format: int32
                       description: Higher levels make responses smaller and take more CPU.
                       x-kubernetes-preserve-unknown-fields: true
-                  description: Compresses responses for clients that accept it.
-                  x-kubernetes-preserve-unknown-fields: true
                 maxIdleConns:
                   type: integer
                   description: Depends on the filter kind.
@@ -2163,6 +1047,7 @@ spec:
                   type: array
                   items:
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       name:
                         type: string
@@ -2198,25 +1083,8 @@ spec:
                         description: Policies with the same group and the same limits share their counters, in all pipelines of the namespace.
                       limitBy:
                         type: object
-                        properties:
-                          clientAddress:
-                            type: boolean
-                            description: Counts by client address, for IPv6 by /64 network.
-                          header:
-                            type: string
-                            maxLength: 1024
-                            description: Counts by the value of this request header, such as an API key.
-                          cookie:
-                            type: string
-                            maxLength: 256
-                            description: Counts by the value of this cookie.
-                          claim:
-                            type: string
-                            maxLength: 256
-                            description: Counts by this claim of the JWT that an earlier Validator has verified, such as `sub` or `org.id`.
                         description: Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.
                         x-kubernetes-preserve-unknown-fields: true
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Rate limits by name.
                   x-kubernetes-list-type: atomic
                 defaultPolicyRef:
@@ -2228,6 +1096,7 @@ spec:
                   type: array
                   items:
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       methods:
                         maxItems: 9
@@ -2239,29 +1108,12 @@ spec:
                         x-kubernetes-list-type: atomic
                       url:
                         type: object
-                        properties:
-                          exact:
-                            type: string
-                            maxLength: 1024
-                            description: Matches exactly this text.
-                          prefix:
-                            type: string
-                            maxLength: 1024
-                            description: Matches text that starts with this.
-                          regex:
-                            type: string
-                            maxLength: 4096
-                            description: Regular expression (RE2) to search for; not anchored.
-                          empty:
-                            type: boolean
-                            description: Matches if the value is missing or empty. Excludes the other three fields.
                         description: Condition on the request path.
                         x-kubernetes-preserve-unknown-fields: true
                       policyRef:
                         type: string
                         maxLength: 256
                         description: 'Policy for this entry. Default: `defaultPolicyRef`.'
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Requests to limit. The first matching entry applies; each entry has its own counter. Requests that match no entry are not limited.
                   x-kubernetes-list-type: atomic
                 exemptIPs:
@@ -2303,6 +1155,8 @@ spec:
                   description: New host.
                 path:
                   type: object
+                  description: Depends on the filter kind.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     type:
                       type: string
@@ -2330,19 +1184,8 @@ spec:
                       description: Prefix to remove from the path.
                     regexpReplace:
                       type: object
-                      properties:
-                        regexp:
-                          type: string
-                          maxLength: 4096
-                          description: Regular expression to find in the decoded path (RE2 syntax).
-                        replace:
-                          type: string
-                          maxLength: 2048
-                          description: Replacement for each match. `$1` and `${name}` insert groups of the expression.
                       description: Replaces every match of a regular expression.
                       x-kubernetes-preserve-unknown-fields: true
-                  description: Depends on the filter kind.
-                  x-kubernetes-preserve-unknown-fields: true
                 port:
                   type: integer
                   description: 'New port. Default: the standard port of the scheme if `scheme` or `hostname` is set.'
@@ -2356,6 +1199,8 @@ spec:
                   description: New value of the `Host` header.
                 header:
                   type: object
+                  description: Header changes, applied in the order `del`, `set`, `add`.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     del:
                       maxItems: 64
@@ -2382,8 +1227,6 @@ spec:
                         type: string
                         maxLength: 8192
                         description: Header value.
-                  description: Header changes, applied in the order `del`, `set`, `add`.
-                  x-kubernetes-preserve-unknown-fields: true
                 body:
                   type: string
                   maxLength: 1048576
@@ -2394,6 +1237,8 @@ spec:
                   maxLength: 1024
                 sign:
                   type: object
+                  description: Signs the request after all other changes.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     accessKeyId:
                       type: string
@@ -2427,81 +1272,17 @@ spec:
                       x-kubernetes-list-type: atomic
                     headerHoisting:
                       type: object
-                      properties:
-                        allowedPrefix:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: Prefix.
-                          description: Headers with these prefixes may be moved to the query.
-                          x-kubernetes-list-type: atomic
-                        disallowedPrefix:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: Prefix.
-                          description: Headers with these prefixes must not be moved.
-                          x-kubernetes-list-type: atomic
-                        disallowed:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: Name.
-                          description: Headers that must not be moved.
-                          x-kubernetes-list-type: atomic
                       description: Headers that may be moved to the query of a signed URL.
                       x-kubernetes-preserve-unknown-fields: true
                     literal:
                       type: object
+                      description: Names and constants of the signature scheme.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        scopeSuffix:
-                          type: string
-                          maxLength: 1024
-                          description: Last part of the credential scope.
-                        algorithmName:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter that names the algorithm.
-                        algorithmValue:
-                          type: string
-                          maxLength: 1024
-                          description: Name of the algorithm.
-                        signedHeaders:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter that lists the signed headers.
                         signature:
                           type: string
                           maxLength: 1024
                           description: Query parameter with the signature.
-                        date:
-                          type: string
-                          maxLength: 1024
-                          description: Header or query parameter with the time of signing.
-                        expires:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter with the lifetime in seconds.
-                        credential:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter with the key ID and scope.
-                        contentSha256:
-                          type: string
-                          maxLength: 1024
-                          description: Header with the hash of the body.
-                        signingKeyPrefix:
-                          type: string
-                          maxLength: 1024
-                          description: Text put before the secret when the signing key is derived.
-                      description: Names and constants of the signature scheme.
-                      x-kubernetes-preserve-unknown-fields: true
                     apiProvider:
                       type: string
                       description: 'Predefined signature scheme that replaces `literal`: `aws4` for Amazon Web Services.'
@@ -2515,8 +1296,6 @@ spec:
                         description: Scope.
                       description: Scopes of the signature. AWS expects the region and the service.
                       x-kubernetes-list-type: atomic
-                  description: Signs the request after all other changes.
-                  x-kubernetes-preserve-unknown-fields: true
                 protocol:
                   type: string
                   description: Depends on the filter kind.
@@ -2530,40 +1309,14 @@ spec:
                   type: array
                   items:
                     type: object
+                    description: A step.
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       when:
                         maxItems: 64
                         type: array
                         items:
                           type: object
-                          properties:
-                            value:
-                              type: string
-                              maxLength: 1024
-                              description: Text with variables to test. Without a test, it must be neither empty nor `0`.
-                            equals:
-                              type: string
-                              maxLength: 16384
-                              description: The value is exactly this text, which may have variables.
-                            matches:
-                              type: string
-                              maxLength: 4096
-                              description: The value matches. The groups become `$1` to `$9`, named groups variables.
-                            within:
-                              maxItems: 16384
-                              type: array
-                              items:
-                                type: string
-                                maxLength: 64
-                                description: An address or network.
-                              description: The value is an address in one of these.
-                              x-kubernetes-list-type: atomic
-                            chance:
-                              type: number
-                              description: Holds for this share of requests, at random.
-                            not:
-                              type: boolean
-                              description: Inverts the condition.
                           description: A condition.
                           x-kubernetes-preserve-unknown-fields: true
                         description: Conditions, all of which must hold.
@@ -2573,155 +1326,18 @@ spec:
                         type: array
                         items:
                           type: object
-                          properties:
-                            set:
-                              type: object
-                              properties:
-                                name:
-                                  type: string
-                                  maxLength: 256
-                                  description: Name of the variable, without `$`. `args` changes the query.
-                                value:
-                                  type: string
-                                  maxLength: 16384
-                                  description: Its value, with variables.
-                              description: Sets a variable, also for later filters.
-                              x-kubernetes-preserve-unknown-fields: true
-                            path:
-                              type: string
-                              maxLength: 16384
-                              description: New path, decoded, with variables. The query is kept.
-                            query:
-                              type: string
-                              maxLength: 16384
-                              description: New query without `?`, with variables.
-                            target:
-                              type: string
-                              maxLength: 16384
-                              description: New path and query as they are sent, with variables.
-                            maxBodySize:
-                              type: integer
-                              description: Refuses a request body with more bytes. It cannot raise the limit of the route.
-                              format: int64
-                            method:
-                              type: string
-                              maxLength: 64
-                              description: New method.
-                            accessLog:
-                              type: boolean
-                              description: '`false` leaves the request out of the access log. Metrics still count it.'
-                            dropBody:
-                              type: boolean
-                              description: Removes the body of the request.
-                            requestHeader:
-                              type: object
-                              properties:
-                                name:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Name of the header. When headers are removed, `*` matches any text.
-                                value:
-                                  type: string
-                                  maxLength: 16384
-                                  description: New value, with variables. An empty value removes the header.
-                              description: Sets a request header when the filter ends.
-                              x-kubernetes-preserve-unknown-fields: true
-                            responseHeader:
-                              type: object
-                              properties:
-                                name:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Name of the header. When headers are removed, `*` matches any text.
-                                value:
-                                  type: string
-                                  maxLength: 16384
-                                  description: New value, with variables. An empty value removes the header.
-                                append:
-                                  type: boolean
-                                  description: Keeps existing headers of this name.
-                                statuses:
-                                  maxItems: 500
-                                  type: array
-                                  items:
-                                    type: integer
-                                    description: A status code.
-                                    format: int32
-                                  description: Only for these status codes.
-                                  x-kubernetes-list-type: atomic
-                                contentTypes:
-                                  maxItems: 64
-                                  type: array
-                                  items:
-                                    type: string
-                                    maxLength: 256
-                                    description: A media type.
-                                  description: Only for these media types.
-                                  x-kubernetes-list-type: atomic
-                              description: Sets a response header, whichever filter responds.
-                              x-kubernetes-preserve-unknown-fields: true
-                            replaceInResponseHeader:
-                              type: object
-                              properties:
-                                name:
-                                  type: string
-                                  maxLength: 1024
-                                  description: Name of the header.
-                                prefix:
-                                  type: string
-                                  maxLength: 16384
-                                  description: Replaces this text, which may have variables, at the start of a value.
-                                matches:
-                                  type: string
-                                  maxLength: 4096
-                                  description: Replaces the whole of a value that matches.
-                                with:
-                                  type: string
-                                  maxLength: 16384
-                                  description: The replacement, with variables and groups.
-                              description: Changes values of a response header, such as `Location` or `Set-Cookie`.
-                              x-kubernetes-preserve-unknown-fields: true
-                            respond:
-                              type: object
-                              properties:
-                                status:
-                                  type: integer
-                                  description: Status code.
-                                  format: int32
-                                location:
-                                  type: string
-                                  maxLength: 16384
-                                  description: URL to redirect to, with variables. A path gets the scheme and host of the request.
-                                relative:
-                                  type: boolean
-                                  description: Leaves a `location` that is a path without scheme and host.
-                                body:
-                                  type: string
-                                  maxLength: 65536
-                                  description: Body, with variables. They are escaped for HTML, XML and JSON.
-                                contentType:
-                                  type: string
-                                  maxLength: 256
-                                  description: 'Media type of the body. Default: `text/plain`.'
-                                reason:
-                                  type: string
-                                  maxLength: 256
-                                  description: Why the request is refused, for the access log.
-                              description: Answers the request, with result `responded`.
-                              x-kubernetes-preserve-unknown-fields: true
-                            result:
-                              type: string
-                              description: Skips the remaining steps, with this result. An empty one continues the flow.
-                              maxLength: 1024
                           description: An action.
                           x-kubernetes-preserve-unknown-fields: true
+                          properties:
+                            respond:
+                              type: object
+                              description: Answers the request, with result `responded`.
+                              x-kubernetes-preserve-unknown-fields: true
                         description: Actions, in order.
                         x-kubernetes-list-type: atomic
                       onResponse:
                         type: boolean
                         description: Tests the conditions when the response is known. Only for changes of response headers.
-                    description: A step.
-                    x-kubernetes-preserve-unknown-fields: true
                   description: Steps, in order.
                   x-kubernetes-list-type: atomic
                 replacements:
@@ -2729,6 +1345,8 @@ spec:
                   type: array
                   items:
                     type: object
+                    description: A replacement.
+                    x-kubernetes-preserve-unknown-fields: true
                     properties:
                       text:
                         type: string
@@ -2738,8 +1356,6 @@ spec:
                         type: string
                         maxLength: 16384
                         description: Text to write instead. It may have variables.
-                    description: A replacement.
-                    x-kubernetes-preserve-unknown-fields: true
                   description: If several texts start at the same place, the first one counts.
                   x-kubernetes-list-type: atomic
                 once:
@@ -2769,6 +1385,8 @@ spec:
                   description: Name of a `Retry` policy of the pipeline. It does not apply to CONNECT.
                 jwt:
                   type: object
+                  description: Requires a valid JSON Web Token.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     algorithm:
                       type: string
@@ -2810,29 +1428,15 @@ spec:
                       maxProperties: 64
                       additionalProperties:
                         type: object
-                        properties:
-                          values:
-                            maxItems: 128
-                            type: array
-                            items:
-                              type: string
-                              maxLength: 4096
-                              description: Value.
-                            description: Accepted values.
-                            x-kubernetes-list-type: atomic
-                          regexp:
-                            type: string
-                            maxLength: 4096
-                            description: Regular expression (RE2) to search for in a value; not anchored.
                         x-kubernetes-preserve-unknown-fields: true
                     clockTolerance:
                       type: string
                       maxLength: 64
                       description: Maximum difference between the issuer's clock and ours.
-                  description: Requires a valid JSON Web Token.
-                  x-kubernetes-preserve-unknown-fields: true
                 signature:
                   type: object
+                  description: Requires a valid signature of the request.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     accessKeyId:
                       type: string
@@ -2866,176 +1470,46 @@ spec:
                       x-kubernetes-list-type: atomic
                     headerHoisting:
                       type: object
-                      properties:
-                        allowedPrefix:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: Prefix.
-                          description: Headers with these prefixes may be moved to the query.
-                          x-kubernetes-list-type: atomic
-                        disallowedPrefix:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: Prefix.
-                          description: Headers with these prefixes must not be moved.
-                          x-kubernetes-list-type: atomic
-                        disallowed:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 1024
-                            description: Name.
-                          description: Headers that must not be moved.
-                          x-kubernetes-list-type: atomic
                       description: Headers that may be moved to the query of a signed URL.
                       x-kubernetes-preserve-unknown-fields: true
                     literal:
                       type: object
+                      description: Names and constants of the signature scheme.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        scopeSuffix:
-                          type: string
-                          maxLength: 1024
-                          description: Last part of the credential scope.
-                        algorithmName:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter that names the algorithm.
-                        algorithmValue:
-                          type: string
-                          maxLength: 1024
-                          description: Name of the algorithm.
-                        signedHeaders:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter that lists the signed headers.
                         signature:
                           type: string
                           maxLength: 1024
                           description: Query parameter with the signature.
-                        date:
-                          type: string
-                          maxLength: 1024
-                          description: Header or query parameter with the time of signing.
-                        expires:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter with the lifetime in seconds.
-                        credential:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter with the key ID and scope.
-                        contentSha256:
-                          type: string
-                          maxLength: 1024
-                          description: Header with the hash of the body.
-                        signingKeyPrefix:
-                          type: string
-                          maxLength: 1024
-                          description: Text put before the secret when the signing key is derived.
-                      description: Names and constants of the signature scheme.
-                      x-kubernetes-preserve-unknown-fields: true
-                  description: Requires a valid signature of the request.
-                  x-kubernetes-preserve-unknown-fields: true
                 oauth2:
                   type: object
+                  description: Requires a valid OAuth 2 access token.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     tokenIntrospect:
                       type: object
+                      description: Asks the authorization server whether a token is valid.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        endPoint:
-                          type: string
-                          maxLength: 2048
-                          description: URL of the introspection endpoint (RFC 7662).
-                        clientId:
-                          type: string
-                          maxLength: 1024
-                          description: Client ID of the gateway.
-                        clientSecret:
-                          description: Client secret of the gateway.
-                          x-kubernetes-preserve-unknown-fields: true
                         basicAuth:
                           description: Base64 of `id:secret` for basic authentication. Only used without `clientId`.
                           x-kubernetes-preserve-unknown-fields: true
-                        insecureTls:
-                          type: boolean
-                          description: Disables the verification of the server certificate.
-                        cacheDuration:
-                          type: string
-                          maxLength: 64
-                          description: How long an answer is cached. A revoked token may be accepted for this time. `0s` asks for each request.
-                      description: Asks the authorization server whether a token is valid.
-                      x-kubernetes-preserve-unknown-fields: true
                     jwt:
                       type: object
+                      description: Checks access tokens that are JSON Web Tokens.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        algorithm:
-                          type: string
-                          description: 'Signature algorithm of the tokens. Default for `jwks` and `jwksUrl`: any that fits the key.'
-                          maxLength: 1024
-                        secret:
-                          description: Shared secret for HS256, HS384 and HS512, in hex. A value from elsewhere is not in hex, but the secret itself.
-                          x-kubernetes-preserve-unknown-fields: true
-                        publicKey:
-                          description: Public key or certificate for the other algorithms, as PEM or hex-encoded PEM.
-                          x-kubernetes-preserve-unknown-fields: true
-                        jwks:
-                          description: Several public keys, as a JSON Web Key Set.
-                          x-kubernetes-preserve-unknown-fields: true
-                        jwksUrl:
-                          type: string
-                          maxLength: 2048
-                          description: URL of the JSON Web Key Set of the issuer. It is fetched at the start, every 5 minutes, and when a token has an unknown key.
-                        issuer:
-                          type: string
-                          maxLength: 2048
-                          description: Required issuer (claim `iss`).
-                        audiences:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: string
-                            maxLength: 2048
-                            description: Audience.
-                          description: Accepted audiences (claim `aud`). Empty accepts any.
-                          x-kubernetes-list-type: atomic
                         claims:
                           type: object
                           description: Conditions on other claims, by name. Use dots for nested claims, as in `realm_access.roles`.
                           maxProperties: 64
                           additionalProperties:
                             type: object
-                            properties:
-                              values:
-                                maxItems: 128
-                                type: array
-                                items:
-                                  type: string
-                                  maxLength: 4096
-                                  description: Value.
-                                description: Accepted values.
-                                x-kubernetes-list-type: atomic
-                              regexp:
-                                type: string
-                                maxLength: 4096
-                                description: Regular expression (RE2) to search for in a value; not anchored.
                             x-kubernetes-preserve-unknown-fields: true
-                        clockTolerance:
-                          type: string
-                          maxLength: 64
-                          description: Maximum difference between the issuer's clock and ours.
-                      description: Checks access tokens that are JSON Web Tokens.
-                      x-kubernetes-preserve-unknown-fields: true
-                  description: Requires a valid OAuth 2 access token.
-                  x-kubernetes-preserve-unknown-fields: true
                 basicAuth:
                   type: object
+                  description: Requires a user name and password.
+                  x-kubernetes-preserve-unknown-fields: true
                   properties:
                     mode:
                       type: string
@@ -3058,53 +1532,16 @@ spec:
                       description: Name that browsers show when they ask for a password. If it is empty, they do not ask.
                     ldap:
                       type: object
+                      description: Directory that checks the passwords.
+                      x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        host:
-                          type: string
-                          maxLength: 253
-                          description: Host name or address.
-                        port:
-                          type: integer
-                          description: Port, usually 389, or 636 with `useSSL`.
-                          format: int32
-                        baseDN:
-                          type: string
-                          maxLength: 1024
-                          description: Entry that contains the users, such as `ou=people,dc=example,dc=com`.
-                        uid:
-                          type: string
-                          maxLength: 128
-                          description: Attribute that user entries are named by.
-                        useSSL:
-                          type: boolean
-                          description: Uses TLS from the start (`ldaps`). Otherwise the connection switches to TLS (StartTLS).
-                        skipTLS:
-                          type: boolean
-                          description: Does not use TLS, so passwords are sent in cleartext.
-                        insecure:
-                          type: boolean
-                          description: Disables the verification of the server certificate.
                         serverName:
                           type: string
                           maxLength: 253
                           description: 'Name in the server certificate. Default: `host`.'
-                        certBase64:
-                          description: Client certificate as base64-encoded PEM.
-                          x-kubernetes-preserve-unknown-fields: true
-                        keyBase64:
-                          description: Private key of the client certificate as base64-encoded PEM.
-                          x-kubernetes-preserve-unknown-fields: true
                         rootCertBase64:
                           description: 'CAs for the server certificate as base64-encoded PEM. Default: the system''s CAs.'
                           x-kubernetes-preserve-unknown-fields: true
-                        cacheDuration:
-                          type: string
-                          maxLength: 64
-                          description: How long an answer is cached. `0s` asks for each request.
-                      description: Directory that checks the passwords.
-                      x-kubernetes-preserve-unknown-fields: true
-                  description: Requires a user name and password.
-                  x-kubernetes-preserve-unknown-fields: true
                 kind:
                   type: string
                   minLength: 1
