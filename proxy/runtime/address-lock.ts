@@ -1,7 +1,6 @@
-// One process per name: an address and port, or a folder of units. With reusePort the kernel lets a second process of
-// the same user bind a port that is taken, and would give it half of the connections without a word; so every process
-// takes a lock by that name first. The lock is a listening socket of the local kind: it goes with the process, however
-// that ends.
+// An exclusive per-process lock on a name: an address and port, or a folder of units. With reusePort the kernel lets a
+// second process of the same user bind a port in use, and silently gives it half of the connections. Every process
+// therefore takes the lock first. The lock is a listening Unix socket, so it is released however the process ends.
 
 import { createServer, connect, type Server } from 'node:net';
 import { unlinkSync } from 'node:fs';
@@ -41,7 +40,7 @@ function close(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));
 }
 
-/** False when the socket is what a process left that ended. */
+/** False if the socket file was left behind by a dead process. */
 function answers(file: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ path: file });

@@ -11,7 +11,7 @@ import { addressText, bindRejection, inUse, rejectionOf } from '#proxy/threads/b
 import type { BindAddress } from '#proxy/threads/thread-messages.ts';
 
 interface Claim {
-  /** `host:port` as the unit states it. */
+  /** `host:port` as written in the unit. */
   readonly stated: string;
   readonly address: BindAddress;
   readonly lock: AddressLock | null;
@@ -58,7 +58,7 @@ export class Addresses implements AsyncDisposable {
     }
   }
 
-  /** After the threads have closed it. */
+  /** Call after the threads have closed the listener. */
   async release(name: string): Promise<void> {
     const claim = this.claims.get(name);
     this.claims.delete(name);

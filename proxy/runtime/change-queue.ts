@@ -1,5 +1,5 @@
-// One change at a time. What comes while one is being applied is merged into a single next one, so that the queue
-// holds at most one change and never more than one entry per unit; all who brought a part of it get its verdict.
+// Applies one change at a time. Changes that arrive meanwhile are merged, so the queue holds at most one change, with
+// one entry per unit. Every caller that contributed to a merged change gets its verdict.
 
 import type { UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 
@@ -9,7 +9,7 @@ export interface QueuedChange extends Omit<UnitChange, 'version'> {
 }
 
 interface Waiting<R> {
-  /** null = that of the table when its turn comes. */
+  /** null = the table's version at the time the change is applied. */
   version: string | null;
   readonly upserts: Map<string, WireUnit>;
   readonly removes: Set<string>;

@@ -1,5 +1,5 @@
-// What the proxy shows of itself on its debug pages. Secrets are taken out here, where the schemas are known: those of
-// the units, and those of each filter's own spec.
+// The content of the proxy's debug pages. Secrets are redacted here, where the schemas of the units and of each
+// filter's spec are known.
 
 import { unitsOnPath } from '#proxy/contract/explanation.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
@@ -67,7 +67,7 @@ export function describeThreads(runtime: Runtime): unknown {
   };
 }
 
-/** Whom the proxy hears, and how old what it serves may be. */
+/** Describes the operator connection and how stale the served configuration may be. */
 export function describeOperator(
   source: { status(): StreamStatus },
   { asOf, age }: { readonly asOf: number | null; readonly age: number | null },
@@ -75,7 +75,7 @@ export function describeOperator(
   return { ...source.status(), asOf: asOf === null ? null : new Date(asOf).toISOString(), ageSeconds: age };
 }
 
-/** Memory of the process and what is open in it, after a collection where Node was started with --expose-gc. */
+/** Process memory and open resources, after a garbage collection if Node runs with --expose-gc. */
 export async function describeMemory({ threads }: Runtime, ownThreads: boolean): Promise<unknown> {
   const resources: Record<string, number> = {};
   let heapUsed = 0;
@@ -86,7 +86,7 @@ export async function describeMemory({ threads }: Runtime, ownThreads: boolean):
   return { rss: process.memoryUsage.rss(), heapUsed, resources };
 }
 
-/** Ends the first data thread by an error that nobody catches. */
+/** Crashes the first data thread with an uncaught error. */
 export function crashThread({ threads }: Runtime): unknown {
   threads.crash(0);
   return { thread: 0 };
@@ -99,7 +99,7 @@ export function redactUnit(unit: WireUnit): WireUnit {
   return { ...unit, hash: shownHash(unit, content), content };
 }
 
-/** A filter of an unknown kind shows nothing, because nobody can say what in it is secret. */
+/** Hides the spec of an unknown filter kind, because its secret fields are unknown. */
 function redactFilters(content: unknown): unknown {
   const parsed = pipelineContent.safeParse(content);
   if (!parsed.success) return redactedText;

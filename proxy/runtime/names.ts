@@ -1,5 +1,5 @@
-// Which names the upstreams of the table use, so that main resolves exactly those. Counted, because the cost of a
-// change must not grow with the table.
+// Tracks the DNS names that the table's upstreams use, so that the main thread resolves exactly those. Names are
+// reference-counted, because the cost of a change must not grow with the table.
 
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { upstreamContent } from '#proxy/contract/units.ts';
@@ -14,7 +14,7 @@ export class NamesInUse {
     return true;
   }
 
-  /** After a change: exactly the names of what runs are resolved from now on. */
+  /** After a change, limits resolution to the names of the running units. */
   settle(accepted: readonly WireUnit[], removes: readonly string[], resolver: Resolver): void {
     let touched = false;
     for (const unit of accepted) touched = this.set(unit.name, namesOfUnit(unit)) || touched;
@@ -26,7 +26,7 @@ export class NamesInUse {
     return this.counts.keys();
   }
 
-  /** True when the unit's names are others than before. */
+  /** Returns true if the unit's names changed. */
   private set(unit: string, names: readonly string[]): boolean {
     const former = this.byUnit.get(unit) ?? [];
     if (former.length === names.length && former.every((name) => names.includes(name))) return false;
@@ -42,7 +42,7 @@ export class NamesInUse {
   }
 }
 
-/** None for other kinds, and for what the data threads will not understand either. */
+/** Empty for other kinds, and for content that the data threads will reject too. */
 export function namesOfUnit(unit: WireUnit): readonly string[] {
   if (unit.kind !== 'upstream') return [];
   const parsed = upstreamContent.safeParse(unit.content);

@@ -1,6 +1,6 @@
-// Units as main keeps them: what they are called and their hashes at hand, the rest in compressed blocks, because main
-// needs the contents only for a thread that starts, the disk and debug pages. Ten thousand Ingresses are 34 MB as JSON,
-// 50 MB as objects and 3 MB here.
+// The main thread's unit storage. Names and hashes are directly accessible. Contents are in compressed blocks, because
+// only starting threads, the disk and debug pages need them. Ten thousand Ingresses take 34 MB as JSON, 50 MB as
+// objects and 3 MB here.
 //
 // A unit joins the open block, which is closed when it is full. One that is replaced or removed stays in its closed block
 // as waste until half of the block is waste; then what is left of it joins the open block again. Many that come at once
@@ -12,7 +12,7 @@ import { blocksOf, packUnits, runsOf, unitsPerBlock, unpackUnits, type Packed } 
 interface Block {
   /** Null while it is open. */
   bytes: Uint8Array | null;
-  /** Of an open block; empty afterwards. */
+  /** The units of an open block; empty once it is closed. */
   units: WireUnit[];
   size: number;
   /** Units of it that are still in the table. */
@@ -48,19 +48,19 @@ export class PackedUnits {
     return this.places.keys();
   }
 
-  /** Of closed blocks. */
+  /** The total size of closed blocks. */
   get bytes(): number {
     let bytes = 0;
     for (const block of this.closed) bytes += block.bytes?.length ?? 0;
     return bytes;
   }
 
-  /** Name and hash of all. */
+  /** The name and hash of every unit. */
   *hashes(): Generator<[name: string, hash: string]> {
     for (const [name, { hash }] of this.places) yield [name, hash];
   }
 
-  /** Opens the block that it is in: not for many. */
+  /** Decompresses the unit's block, so avoid it for bulk reads. */
   get(name: string): WireUnit | undefined {
     const place = this.places.get(name);
     return place === undefined ? undefined : unitsOf(place.block)[place.index];
@@ -72,12 +72,12 @@ export class PackedUnits {
     return undefined;
   }
 
-  /** Block after block, so that they are never all there at once. Nothing may be set or deleted meanwhile. */
+  /** Decompresses one block at a time to limit memory. Do not set or delete units during iteration. */
   *values(): Generator<WireUnit> {
     for (const block of [...this.closed, this.open]) yield* liveOf(block, this.places);
   }
 
-  /** The same as it is now, whatever is set and deleted meanwhile; may be walked more than once. Blocks stay whole. */
+  /** A snapshot that later changes do not affect. It may be iterated more than once. Blocks stay whole. */
   snapshot(): Iterable<Packed> {
     const places = new Map(this.places);
     const blocks = [...this.closed, this.open].map((block) => ({
@@ -107,7 +107,7 @@ export class PackedUnits {
     if (block.size >= unitsPerBlock) this.close();
   }
 
-  /** Each name once. */
+  /** Names must be unique. */
   setAll(units: readonly WireUnit[]): void {
     if (units.length <= unitsPerBlock) {
       for (const unit of units) this.set(unit);
@@ -127,7 +127,7 @@ export class PackedUnits {
     block.live--;
     if (block.bytes === null || block.live > block.size / 2) return;
     this.closed.delete(block);
-    // From here on it is nobody's: its units leave it one by one.
+    // The block is retired, and its units move out one by one.
     block.size = 0;
     for (const unit of liveOf(block, this.places)) this.set(unit);
   }

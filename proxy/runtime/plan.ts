@@ -31,7 +31,7 @@ export interface Plan {
   readonly step: (thread: number) => PrepareStep;
 }
 
-/** A name that takes longer comes later: until then its upstream has no endpoint. */
+/** A name that resolves more slowly is delivered later. Until then its upstream has no endpoint. */
 const resolvePatienceMs = 300;
 
 export async function planChange(change: UnitChange, kit: PlanKit): Promise<Plan> {
@@ -58,7 +58,7 @@ export async function planChange(change: UnitChange, kit: PlanKit): Promise<Plan
     rejected,
     step: (thread) => ({
       change: offered,
-      // As it is when the step is sent: what changed before that was told to threads that did not need it yet.
+      // Read when the step is sent, because earlier updates went to threads that did not need them yet.
       resolved: resolved(),
       shared: [...kit.memory.newPages(thread), ...shared],
       series,
@@ -70,7 +70,7 @@ export async function planChange(change: UnitChange, kit: PlanKit): Promise<Plan
 async function placeOf(wire: WireUnit, addresses: Addresses, others: OtherListeners): Promise<BindAddress | Rejection> {
   const unit = readUnit(wire);
   if (isRejection(unit)) return unit;
-  // The kind was compared before; this is what tells the compiler.
+  // The kind was already checked; this narrows the type.
   if (unit.kind !== 'listener') throw new Error('not a listener');
   return addresses.claim(unit, others);
 }

@@ -1,4 +1,4 @@
-// The proxy's own figures beside those of requests: what it has, what went wrong, how stale it is.
+// Proxy metrics that are not about requests: loaded configuration, failures and staleness.
 
 import { proxyErrors } from '#proxy/exchange/error.ts';
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';

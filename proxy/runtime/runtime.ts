@@ -1,11 +1,12 @@
-// The main thread's side of serving: takes changes from a source, one at a time, and sees each through.
+// The main thread's side of serving: applies changes from a source, one at a time.
 //
 //   change ─▶ ports: lock, look ─▶ names: resolve ─▶ counters: slots ─▶ data threads: prepare, commit
 //                    │ rejected                                                │ rejected
 //                    └──────────────────────▶ table, disk, verdict ◀──────────┘
 //
-// A listener whose port is taken is tried again every ten seconds. Ready means: a change came from an operator, or
-// none answered for five seconds and the units from disk serve (then the proxy is stale, which a metric says).
+// A listener whose port is in use is retried every ten seconds. The proxy is ready once an operator has sent a change,
+// or once none has responded for five seconds and the units from disk are serving. In the second case a metric marks
+// the proxy as stale.
 
 import path from 'node:path';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
@@ -39,7 +40,7 @@ export interface RuntimeSettings {
   /** `` = nothing is kept on disk. */
   readonly stateDir: string;
   readonly portOffset: number;
-  /** How long a removed listener still answers; its address is locked for so long. */
+  /** How long a removed listener keeps serving. Its address stays locked for that time. */
   readonly grace: number;
   /** Milliseconds until a listener that could not bind is tried again. */
   readonly retryMs?: number;
@@ -56,9 +57,9 @@ export interface RuntimeKit {
   readonly series: SeriesTable;
   /** For health checks. */
   readonly connectPolicy: ConnectPolicy;
-  /** Told how many units each change brought. */
+  /** Called with the number of units in each change. */
   readonly applied?: (units: number) => void;
-  /** Threads that start later begin with what it holds; absent: nobody hands out a fleet's. */
+  /** The ticket secrets for threads that start later; absent if no fleet secret is distributed. */
   readonly tickets?: TicketSecrets;
   readonly threads: (full: (index: number) => PrepareStep, memory: SharedMemory, pools: PoolMonitor) => ThreadGroup;
 }
@@ -66,7 +67,7 @@ export interface RuntimeKit {
 export interface Runtime extends UnitSink, AsyncDisposable {
   /** Why it does not serve yet, or null. */
   notReady(): string | null;
-  /** Serves what the disk held, because no operator has answered. */
+  /** True while serving the units from disk because no operator has responded. */
   readonly stale: boolean;
   readonly units: UnitTable;
   readonly fleet: Fleet;
@@ -75,7 +76,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly memory: SharedMemory;
   readonly breakers: Breakers;
   readonly pools: PoolMonitor;
-  /** What became of the units on disk; null = none are kept. */
+  /** Statistics for the units on disk; null = none are stored. */
   readonly disk: JournalFigures | null;
   /** Where a listener binds, once it does. */
   addressOf(listener: string): { readonly host: string; readonly port: number } | null;
@@ -272,8 +273,8 @@ class MainRuntime implements Runtime {
   }
 
   /**
-   * A change that ends a thread is tried once more, because the thread may have ended for another reason. A unit that
-   * ends one again is rejected; when nobody knows which it was, everything that the change brings is.
+   * A change that crashes a thread is retried once, because the crash may be unrelated. A unit that crashes a thread
+   * again is rejected. If that unit cannot be identified, all units of the change are rejected.
    */
   private async applyPlan(plan: Plan): Promise<readonly Rejection[]> {
     const refused = new Map<string, Rejection>();
@@ -300,12 +301,12 @@ class MainRuntime implements Runtime {
         refused.set(unit.name, reject(unit, 'BuildFailed', '', 'a data thread crashed twice while building the unit'));
       }
     }
-    // Threads go on ending without anything new: what they are filled with when they are back is right all the same.
+    // Threads keep crashing even without new units. The table that they restart with is still correct.
     accept([]);
     return [...plan.rejected, ...refused.values()];
   }
 
-  /** The step with what ran before in the place of these units, which some threads may serve already. */
+  /** The step with these units rolled back to their previous versions, since some threads may already serve them. */
   private without(refused: ReadonlyMap<string, Rejection>, step: PrepareStep): PrepareStep {
     if (refused.size === 0) return step;
     const { version, upserts, removes } = step.change;
@@ -322,7 +323,7 @@ class MainRuntime implements Runtime {
     return { ...step, change, resolved: this.resolver.current() };
   }
 
-  /** What follows from a change once it serves. */
+  /** Bookkeeping after a change has taken effect. */
   private settle(change: UnitChange, rejections: readonly Rejection[]): void {
     const accepted = acceptedOf(change.upserts, new Map(rejections.map((rejection) => [rejection.unit, rejection])));
     const { version, removes } = change;
@@ -360,7 +361,7 @@ class MainRuntime implements Runtime {
     this.kit.log.info({ address: addressText(address.host, address.port), url }, 'listening');
   }
 
-  /** The data threads have closed it. */
+  /** Called once the data threads have closed the listener. */
   private async release(listener: string): Promise<void> {
     const address = this.addresses.of(listener);
     if (this.open.delete(listener) && address !== null) {
@@ -370,7 +371,7 @@ class MainRuntime implements Runtime {
     await this.addresses.release(listener);
   }
 
-  /** Offers the data threads once more what may have become possible. */
+  /** Offers the data threads the rejected units that may work now. */
   private async retry(): Promise<void> {
     const healing = [...this.units.rejected.values()].filter(({ rejection }) => mayHeal(rejection));
     const before = this.units.rejected.size;

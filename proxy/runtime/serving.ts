@@ -44,7 +44,7 @@ export interface ServingSettings {
   readonly maxConnectionsPerAddress?: number;
   readonly upstreamIdle?: number;
   readonly withdrawnIdle?: number;
-  /** Bytes for each data thread; 0 = by the memory limit of the process, absent = any number. */
+  /** Bytes per data thread; 0 = derived from the process memory limit, absent = unlimited. */
   readonly memoryBudget?: number;
   readonly memoryShare?: number;
   /** Bytes; 0 or absent selects the default. */
@@ -59,11 +59,11 @@ export interface ServingSettings {
   readonly deadline?: number;
   readonly tunnelIdle?: number;
   readonly maxSeries: number;
-  /** Connection limits other than the product's. No flag: tests shorten time-outs with it. */
+  /** Overrides the default connection limits. It has no flag; tests use it to shorten timeouts. */
   readonly limits?: Partial<ConnectionLimits>;
-  /** As RuntimeSettings has it. */
+  /** See RuntimeSettings. */
   readonly retryMs?: number;
-  /** As RuntimeSettings has it. */
+  /** See RuntimeSettings. */
   readonly tellsRejections?: boolean;
 }
 
@@ -71,14 +71,14 @@ export interface Serving {
   readonly runtime: Runtime;
   readonly series: SeriesTable;
   readonly cache: CacheManager;
-  /** Connections of clients that the process has room for. */
+  /** The process's capacity for client connections. */
   readonly clients: ClientPlaces;
 }
 
 const keepSeriesMs = 300_000;
 const hourMs = 3_600_000;
 
-/** `fatal` is told when data threads keep ending. */
+/** `fatal` is called when data threads keep crashing. */
 export async function startServing(
   settings: ServingSettings,
   log: Log,
@@ -96,7 +96,7 @@ export async function startServing(
   });
   const selfMade = selfMadeCertificate(Date.now());
   const tickets = new TicketSecrets(newTicketSecret());
-  // Otherwise it would keep the first one for threads that are started again.
+  // Rotate here too, or the main thread would keep the first secret for restarted threads.
   setInterval(() => tickets.at(Date.now()), hourMs).unref();
   const { memoryBudget: stated } = settings;
   const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
@@ -153,7 +153,7 @@ export async function startServing(
   return { runtime, series, cache, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
 }
 
-/** A place that never works is told at the start; one that fails later costs lines, not the process. */
+/** An unusable log destination is reported at startup. A later failure loses lines but does not stop the process. */
 function checkAccessLog(place: string): void {
   if (place === 'off' || place === 'stdout') return;
   try {

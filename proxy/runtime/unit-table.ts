@@ -1,7 +1,6 @@
-// What units the proxy has. `accepted` is what runs; `rejected` is what was offered and refused, beside which the
-// accepted one of that name, if there is any, goes on; `lastGood` is what the disk keeps: everything accepted, and
-// what came from disk and cannot run just now (a port in use), until something better or a removal comes. Contents are
-// packed, because nearly all of them are looked at only when a thread starts again.
+// The proxy's units. `accepted` are running. `rejected` were refused; an accepted unit of the same name keeps running.
+// `lastGood` is stored on disk: all accepted units, plus units from disk that cannot run now (a port in use), until
+// they are replaced or removed. Contents are packed, because most are read only when a thread restarts.
 
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import { PackedUnits } from './packed-units.ts';
@@ -14,11 +13,11 @@ interface Refused {
 }
 
 export class UnitTable {
-  /** Of the view that was applied last, `` = none. */
+  /** Version of the last applied view; `` = none. */
   version = '';
   readonly accepted = new PackedUnits();
   readonly rejected = new Map<string, Refused>();
-  /** Of accepted certificates: name → milliseconds since 1970. */
+  /** Expiry of accepted certificates: name → milliseconds since 1970. */
   readonly certificateEnds = new Map<string, number>();
   /** From disk, and not accepted. */
   private readonly kept = new PackedUnits();
@@ -28,7 +27,7 @@ export class UnitTable {
     for (const unit of units) this.kept.set(unit);
   }
 
-  /** As it is now, whatever changes meanwhile. */
+  /** A snapshot that later changes do not affect. */
   lastGood(): Iterable<Packed> {
     const parts = [this.accepted.snapshot(), this.kept.snapshot()];
     return {
@@ -38,7 +37,7 @@ export class UnitTable {
     };
   }
 
-  /** What of a change is news: units that are accepted as they are need no work. */
+  /** The change without the units that are already accepted unchanged. */
   news(change: UnitChange): UnitChange {
     const upserts = change.upserts.filter((unit) => {
       return this.rejected.has(unit.name) || this.accepted.hashOf(unit.name) !== unit.hash;
@@ -48,8 +47,8 @@ export class UnitTable {
   }
 
   /**
-   * The change less what puts nothing in the place of something: a certificate that cannot be used leaves the one that
-   * is there, which goes on until it ends. Its hash stays too, so that a connecting proxy is told again.
+   * Removes unusable certificates from the change where they would replace a working one, which serves until it
+   * expires. The old hash stays too, so the operator resends the unit when the proxy reconnects.
    */
   lasting<C extends LiveChange>(change: C, wallClock: number): C {
     const unusable = change.upserts.filter(({ kind, content }) => kind === 'certificate' && isEmpty(content));
@@ -75,7 +74,7 @@ export class UnitTable {
     this.accept(change.upserts);
   }
 
-  /** What a restart may rely on: not the version of a view that is not wholly there. */
+  /** The version that a restart may rely on; never that of an incomplete view. */
   get lastGoodVersion(): string {
     return this.rejected.size === 0 ? this.version : '';
   }
@@ -84,7 +83,7 @@ export class UnitTable {
     return { version: this.version, rejected: [...this.rejected.values()].map(({ rejection }) => rejection) };
   }
 
-  /** Rejected units are told as what was offered: sending them again would change nothing. */
+  /** Rejected units are reported as they were offered, since resending them would change nothing. */
   sent(): SentTable {
     const entries: Record<string, string> = {};
     for (const [name, hash] of this.accepted.hashes()) entries[name] = hash;
@@ -115,7 +114,7 @@ export class UnitTable {
   }
 }
 
-/** The very list when nothing of it was refused: what was packed of it serves again. */
+/** Returns the same array if nothing was refused, so that its packed form can be reused. */
 export function acceptedOf(units: readonly WireUnit[], refused: ReadonlyMap<string, unknown>): readonly WireUnit[] {
   return refused.size === 0 ? units : units.filter(({ name }) => !refused.has(name));
 }
