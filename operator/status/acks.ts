@@ -1,6 +1,6 @@
-// What publish tells status about the fleet. Publish builds an AckState from its sessions (the maps may be its own,
-// status only reads them during the call) and names the units for which an answer changed, so that one ack costs
-// the objects of those units:
+// The fleet state that publish passes to status. Publish builds an AckState from its sessions and may pass its own
+// maps, since status reads them only during the call. It also lists the units whose acks changed, so an ack recomputes
+// only the objects of those units:
 //
 //   status.update({ acks, acked: unit names of an ack })         a session applied or rejected these
 //   status.update({ acks, acked: 'all' })                        a session joined, left, was quarantined or came back
@@ -11,9 +11,9 @@ export interface SessionAcks {
   readonly id: string;
   /** Verified name of the proxy. */
   readonly proxy: string;
-  /** Where it runs, when it is a Pod: Events about it go there. */
+  /** The proxy's Pod, if it has one. Events about the proxy are attached to it. */
   readonly pod?: { readonly namespace: string; readonly name: string; readonly uid: string };
-  /** Has not answered within 10 s: not counted until its next ack. Publish keeps that clock. */
+  /** The proxy has not responded within 10 s and is not counted until its next ack. Publish owns the timer. */
   readonly quarantined: boolean;
   /** Whether the view that the session is meant to have contains the unit. */
   readonly holds: (unit: string) => boolean;

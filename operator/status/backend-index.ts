@@ -1,18 +1,18 @@
-// Whether the proxies that run the routes of an object have endpoints for its backends as well. Endpoints are live and
-// are acknowledged by no version; but on the stream they go before the change that follows them. So an upstream that
-// changed when its endpoints had addresses already, or got them with it, is acknowledged together with them; for one
-// that got its first addresses later a session has to acknowledge any later change. Which addresses these were does not
-// matter: those of today are never acknowledged while a backend is rolled.
+// Tracks whether the proxies that run an object's routes also have endpoints for its backends. Endpoints are live units
+// and are not acknowledged, but the stream delivers them before any later change. If the endpoints had addresses by the
+// time their upstream changed, the upstream's ack covers them. If the first addresses came later, a session must
+// acknowledge some later change. Any addresses will do, because during a backend rollout the current ones would never
+// be acknowledged.
 
 import { type CompileDelta, hasEndpoints } from '#operator/compile/result.ts';
 import type { AckState } from './acks.ts';
 
 export class BackendIndex {
-  /** Of compile's results. */
+  /** Counts compile results. */
   private step = 0;
   /** Upstream unit → its endpoints unit, and the step that gave it its content. */
   private readonly upstreams = new Map<string, { readonly endpoints: string; readonly since: number }>();
-  /** Endpoints unit → the step with which it had addresses of use for the first time. */
+  /** Endpoints unit → the step at which it first had usable addresses. */
   private readonly filled = new Map<string, number>();
 
   take(delta: CompileDelta): void {
@@ -32,7 +32,7 @@ export class BackendIndex {
     }
   }
 
-  /** Of units that are acknowledged: whether what is behind them is, too. */
+  /** Whether the endpoints behind these acknowledged units have reached the proxies too. */
   reached(units: Iterable<string>, { sessions }: AckState): boolean {
     for (const name of units) {
       const upstream = this.upstreams.get(name);

@@ -1,7 +1,6 @@
-// What an object's conditions are, from findings and acks. Pure: equal input, equal conditions; who reads clocks,
-// writes to Kubernetes or prints is someone else. The only memory is `previous`, which for Kubernetes is the object's
-// own status: for one generation Programmed turns from True to False only by a rejection, never because sessions are
-// lost, silent, joining or missing.
+// Computes an object's conditions from findings and acks. Pure: it reads no clock, writes nothing and prints nothing.
+// Its only state is `previous`, which in Kubernetes is the object's own status. Within one generation, Programmed goes
+// from True to False only on a rejection, never because sessions are lost, silent, joining or missing.
 //
 //   Accepted      what a person wrote can be understood and served
 //   ResolvedRefs  every name in it leads to something
@@ -14,7 +13,7 @@ import type { WantedUnits } from './unit-index.ts';
 declare const brand: unique symbol;
 type Branded<T, B> = T & { readonly [brand]: B };
 
-// Types and reasons share words (`Accepted` is both), so they are branded: one cannot stand where the other is meant.
+// Types and reasons overlap (`Accepted` is both), so they are branded to prevent mixing them up.
 export type ConditionType = Branded<string, 'type'>;
 export type ConditionReason = Branded<string, 'reason'>;
 
@@ -36,7 +35,7 @@ export const conditionReasons = {
   noProxy: reason('NoProxy'),
   unused: reason('Unused'),
   refused: reason('Refused'),
-  /** A finding's code is the reason of what it makes false. */
+  /** A finding's code becomes the reason of the condition that it makes false. */
   of: (code: DiagnosticCode): ConditionReason => reason(code),
 } as const;
 
@@ -51,14 +50,14 @@ export interface Condition {
 export interface ConditionInput {
   readonly generation: number;
   readonly diagnostics: readonly Diagnostic[];
-  /** The object's units but for live ones: name → inputs, null = whatever they are. */
+  /** The object's units, except live ones: name → inputs, null = any inputs. */
   readonly units: WantedUnits;
   readonly acks: AckState;
-  /** What the object's conditions were, as far as anybody knows. */
+  /** The object's last known conditions. */
   readonly previous: readonly Condition[];
 }
 
-/** Findings that are about a name leading nowhere, not about the object itself. */
+/** Findings about an unresolved reference rather than the object itself. */
 export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'FilterRefNotFound',
   'PipelineNotFound',

@@ -1,6 +1,6 @@
-// Which certificates end soon or are over. The only part of status that depends on time: it is judged by the clock that
-// the table is given, when a certificate comes and whenever somebody says that time has passed. A finding states the
-// date and not the days left, so that it stays the same until something happens.
+// Finds certificates that have expired or expire soon. This is the only time-dependent part of status. It uses the
+// table's clock and runs when a certificate arrives and on each clock tick. A finding gives the date rather than the
+// days left, so its text stays stable.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Unit } from '#proxy/contract/units.ts';
@@ -27,13 +27,13 @@ export class ExpiryWatch {
     this.now = now;
   }
 
-  /** Adds to `dirty` the objects whose findings may be others. */
+  /** Adds to `dirty` the objects whose findings may have changed. */
   take(delta: CompileDelta, dirty: Set<string>): void {
     for (const name of delta.removes) this.forget(name, dirty);
     for (const { unit } of delta.upserts) {
       if (unit.kind !== 'certificate') continue;
       this.forget(unit.name, dirty);
-      // One that cannot be used, which is said already.
+      // An unusable certificate has already been reported.
       if (unit.content.certificate === '') continue;
       this.watched.set(unit.name, { unit, verdict: verdictOf(unit, this.now()) });
       for (const origin of unit.origins) {
@@ -46,7 +46,7 @@ export class ExpiryWatch {
     }
   }
 
-  /** Time has passed. */
+  /** Checks the certificates against the current time. */
   look(dirty: Set<string>): void {
     const now = this.now();
     for (const watched of this.watched.values()) {
@@ -102,7 +102,7 @@ function dateOf(time: number): string {
   return new Date(time).toISOString().slice(0, 10);
 }
 
-/** The field that the certificate stands in: its unit's name ends with it. */
+/** The field that holds the certificate, taken from the end of its unit's name. */
 function pathOf({ name }: Unit<'certificate'>): string {
   const [, , , field = '', ...label] = name.split('/');
   return formatPath(label.length === 0 ? ['spec', field] : ['spec', field, label.join('/')]);

@@ -21,7 +21,7 @@ export function printChanges(
   });
 }
 
-/** The findings that the conditions only count, so that a person can mend all of them in one go. */
+/** Lists the findings that the conditions only count, so that the user can fix them all at once. */
 function furtherFindings({ diagnostics, conditions }: ObjectStatus): string[] {
   const further = diagnostics
     .map(({ path, message }) => (path === '' ? message : `${path}: ${message}`))
@@ -30,12 +30,12 @@ function furtherFindings({ diagnostics, conditions }: ObjectStatus): string[] {
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
 }
 
-/** What a person wants to know first: what is refused, what leads nowhere, and whether it runs. */
+/** The most important facts first: rejections, unresolved references, and whether the object runs. */
 function summary(conditions: readonly Condition[]): string {
   const parts: string[] = [];
   for (const { type, status, reason, message } of conditions) {
     const told = message === '' ? '' : `, ${message}`;
-    // That a refused object does not run goes without saying.
+    // There is no need to add that a rejected object does not run.
     if (type === conditionTypes.programmed && reason === conditionReasons.refused && parts.length > 0) continue;
     if (type === conditionTypes.programmed) parts.push(programmedText(status, reason, told));
     else if (status === 'False')
@@ -55,7 +55,7 @@ function titleOf(key: string): string {
   return `${kind} ${namespace}/${name}`;
 }
 
-/** On one line, and without anything that a terminal obeys. */
+/** Returns the text on one line and without terminal control characters. */
 export function visible(text: string): string {
   // oxlint-disable-next-line no-control-regex -- finding control characters is the purpose
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g, '�');

@@ -13,10 +13,10 @@ export interface ReporterParts {
   readonly statuses: StatusTable;
   readonly store: Store;
   readonly print: (line: string) => void;
-  /** Also gets what an update changed. */
+  /** Also called with the statuses that an update changed. */
   readonly changed?: (changed: ReadonlyMap<string, ObjectStatus | null>, change: StatusChange) => void;
   readonly timer: (ms: number, run: () => void) => () => void;
-  /** Whether all proxies are known here. Where not, as at a replica that does not lead, none is told to be missing. */
+  /** Whether this replica knows all proxies. If not, as on a non-leader, none is reported as missing. */
   readonly whole?: () => boolean;
 }
 
@@ -24,12 +24,12 @@ export interface Reporter extends Disposable {
   update(change: StatusChange): void;
 }
 
-/** Milliseconds for which things may still change. */
+/** Milliseconds to wait for changes to settle. */
 const settleMs = 300;
-/** Pending is told after three seconds. */
+/** Pending is reported after three seconds. */
 const mostPostponed = 9;
 const mostLines = 100;
-/** How often certificates are looked at. */
+/** Interval between certificate expiry checks. */
 const clockMs = 3_600_000;
 
 export function startReporter(parts: ReporterParts): Reporter {
@@ -41,7 +41,7 @@ export function startReporter(parts: ReporterParts): Reporter {
   const edited = new Set<string>();
   let cancel: (() => void) | null = null;
 
-  /** How often an object was left for the next time. */
+  /** How many times each object's report was postponed. */
   const postponed = new Map<string, number>();
 
   const tell = (): void => {
@@ -122,7 +122,10 @@ function objectLines(
   return lines;
 }
 
-/** Findings about what could not become an object. A file's key cannot be an object's: it has no kind before it. */
+/**
+ * Findings about input that could not be read as an object. File keys have no kind prefix, so they cannot collide with
+ * object keys.
+ */
 function fileLines(store: Store, told: Map<string, string>): string[] {
   const lines: string[] = [];
   const now = store.placeDiagnostics();
@@ -132,7 +135,7 @@ function fileLines(store: Store, told: Map<string, string>): string[] {
     lines.push(visible(`${key.slice(filePrefix.length)}: readable again`));
   }
   for (const [place, diagnostics] of now) {
-    // Also the name of a file is text that somebody chose.
+    // A file name is untrusted text too.
     const line = diagnostics.map(({ code, message }) => visible(`${placed(place, message)} (${code})`)).join('\n');
     if (told.get(filePrefix + place) === line) continue;
     told.set(filePrefix + place, line);

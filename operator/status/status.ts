@@ -27,7 +27,7 @@ export interface StatusChange {
   readonly acks?: AckState;
   /** Units whose acks changed; `all` when sessions came, went, or were quarantined. */
   readonly acked?: Iterable<string> | 'all';
-  /** Time has passed: what depends on the clock is looked at again. */
+  /** Time has passed, so time-dependent findings are recomputed. */
   readonly clock?: boolean;
 }
 
@@ -49,7 +49,7 @@ interface Entry {
 
 const nothingBefore = (): readonly Condition[] => [];
 
-/** `now`: milliseconds since 1970. `stored`: conditions that an object bears, by whichever replica wrote them. */
+/** `now`: milliseconds since 1970. `stored`: an object's stored conditions, whichever replica wrote them. */
 export function createStatusTable(
   now: () => number,
   stored: (key: string) => readonly Condition[] = nothingBefore,
@@ -125,7 +125,7 @@ export function createStatusTable(
         const timely = expiry.findings(key);
         const diagnostics =
           timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
-        // A replica that does not lead knows less of the fleet than the object says that the leader knew.
+        // A non-leader knows less about the fleet than the leader recorded in the object.
         const previous = [...(before?.conditions ?? []), ...stored(key)];
         const conditions = conditionsOf({ generation, diagnostics, units: units.unitsOf(key), acks, previous });
         if (before !== undefined && before.diagnostics === diagnostics && sameConditions(before.conditions, conditions))

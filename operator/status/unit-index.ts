@@ -1,15 +1,15 @@
-// Which units an object answers for: those that name it as an origin, and for an HTTPServer or Ingress also the listener
-// that its owner units are attached to, although that names only who decides the port: a port that cannot be opened is no
-// one's success. Live units are left out, they never touch a condition.
+// Tracks the units that determine an object's status: those that name it as an origin and, for an HTTPServer or
+// Ingress, the listener of its owner units. The listener names only the object that configures the port, but a port
+// that cannot be opened fails every object on it. Live units never affect a condition and are left out.
 //
-// What a proxy has to run is said by the inputs of a unit, the hash of the specs that it comes from: two versions of the
-// operator, which may compile them to different bytes, agree on them. Of a listener that is another's any will do.
+// Units are compared by their inputs, the hash of their source specs. Two operator versions agree on the inputs even if
+// they compile different bytes. For a listener configured by another object, any inputs will do.
 
 import { type AnyUnit, unitKinds } from '#proxy/contract/units.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { keyOf } from '#operator/resources/object.ts';
 
-/** Unit → its inputs, null = whatever they are. */
+/** Unit → its inputs, null = any inputs. */
 export type WantedUnits = ReadonlyMap<string, string | null>;
 
 const none: WantedUnits = new Map();
@@ -18,15 +18,15 @@ interface Entry {
   hash: string;
   /** Keys of the objects that it names. */
   origins: readonly string[];
-  /** The objects that answer for it. Most units have one: a set for each of fifty thousand is most of their memory. */
+  /** The objects whose status depends on it. Usually one: a Set for each of 50,000 units would dominate memory. */
   objects: string | Set<string> | null;
-  /** Of an owner unit: its listener. */
+  /** For an owner unit, its listener. */
   attached: string | null;
 }
 
-/** What one object answers for. */
+/** The units that determine one object's status. */
 interface Answering {
-  /** Its key, for units to hold: they would hold as many copies as there are units. */
+  /** The object's key, shared by its units so that they do not each hold a copy. */
   readonly key: string;
   readonly units: Map<string, string | null>;
 }
@@ -55,7 +55,7 @@ export class UnitIndex {
     const entry = this.entry(unit.name);
     const former = entry.origins;
     entry.origins = unit.origins.map((origin) => this.answering(keyOf(origin)).key);
-    // An edit of the server that decides a port changes no bytes of the listener: the others need not know.
+    // If an edit of the server that configures a port leaves the listener unchanged, other objects are unaffected.
     if (entry.hash !== unit.hash) for (const object of this.objectsOf(unit.name)) dirty.add(object);
     entry.hash = unit.hash;
     for (const object of entry.origins) this.link(object, unit.name, dirty, inputs);
@@ -82,7 +82,7 @@ export class UnitIndex {
   private entry(name: string): Entry {
     let entry = this.units.get(name);
     if (entry === undefined) {
-      // A listener may be named by its owners before it is told itself.
+      // Owners may refer to a listener before the listener itself arrives.
       entry = { hash: '', origins: [], objects: null, attached: null };
       this.units.set(name, entry);
     }
@@ -110,7 +110,7 @@ export class UnitIndex {
     return this.units.get(unit)?.origins.includes(object) === true;
   }
 
-  /** Unless the object answers for the unit in another way as well. */
+  /** Removes the link unless the object also depends on the unit in another way. */
   private unlink(object: string, unit: string, dirty: Set<string>): void {
     dirty.add(object);
     if (this.isOrigin(object, unit)) return;

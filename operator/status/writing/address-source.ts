@@ -1,6 +1,6 @@
-// Which addresses Ingresses get, and when they change. By one flag: those that it states, those of a Service, or those of
-// the nodes on which a proxy of the release is ready. While none is known those that were known go on: an address that a
-// cloud takes back for a moment must not be taken from ten thousand objects.
+// Provides the addresses published in Ingress status. A flag selects the source: a static list, a Service, or the nodes
+// with a ready proxy of the release. While the source has none, the last known addresses are kept, so that a cloud
+// briefly withdrawing an address does not remove it from ten thousand objects.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ListWatch, type Change } from '#operator/kubernetes/list-watch.ts';
@@ -9,7 +9,7 @@ import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { publishedAddresses, serviceAddresses, type PublishedAddress } from './addresses.ts';
 
-/** What the flags say; at most one of them is stated. */
+/** The flag values; at most one is set. */
 export interface PublishSettings {
   /** `namespace/name`, `` = none. */
   readonly publishService: string;
@@ -22,7 +22,7 @@ export interface PublishSettings {
 export interface AddressSource extends AsyncDisposable {
   /** Empty = not known, or not to be published. */
   readonly addresses: readonly PublishedAddress[];
-  /** Calls back when they have changed; returns what ends that. */
+  /** Calls `listener` when the addresses change. Returns an unsubscribe function. */
   onChange(listener: () => void): () => void;
 }
 
@@ -119,7 +119,7 @@ class WatchedAddresses implements AddressSource {
   }
 }
 
-/** Of the node, while the Pod is ready. */
+/** The addresses of the Pod's node, if the Pod is ready. */
 function nodeAddresses({ status }: ApiObject): readonly PublishedAddress[] {
   const { conditions, hostIPs, hostIP } = (status ?? {}) as Readonly<Record<string, unknown>>;
   const ready = listOf(conditions).some(({ type, status: value }) => type === 'Ready' && value === 'True');

@@ -1,5 +1,5 @@
-// Addresses that an Ingress is reached at, in the form of its status: an IP address is no host name there, and the API
-// server refuses a status that mixes them up. Sorted, each once, so that equal sets are equal lists.
+// Converts addresses to the form of Ingress status, which has separate fields for IP addresses and host names. The API
+// server rejects a status that mixes them up. Sorted and deduplicated, so that equal sets give equal lists.
 
 import { isIP } from 'node:net';
 
@@ -22,8 +22,8 @@ export function isAddress(text: string): boolean {
 }
 
 /**
- * Where a Service is reached from outside, as other Ingress controllers answer that: of a load balancer what it got and
- * its external addresses; of a NodePort those, else its own; of any other its own or the name it leads to.
+ * A Service's external addresses, chosen as other Ingress controllers do. LoadBalancer: its assigned and external
+ * addresses. NodePort: its external addresses, else its cluster IP. Otherwise: its cluster IP or external name.
  */
 export function serviceAddresses(service: Mapping): readonly PublishedAddress[] {
   const spec = mappingOf(service['spec']);

@@ -1,11 +1,11 @@
-// What an Event says and how it is named: the name follows from what it says, so that it is created once, by whichever
-// replica leads and however often that one begins anew.
+// The content and name of an Event. The name is derived from the content, so the Event is created only once, even
+// across leader changes and restarts.
 
 import { ApiError } from '#operator/kubernetes/client.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 
-/** What an Event says, without its time. */
+/** An Event's content, without its time. */
 export interface Told {
   readonly about: { readonly apiVersion: string; readonly uid: string } & ObjectKey;
   readonly reason: string;
@@ -42,7 +42,7 @@ export function eventBody(key: string, told: Told, { now, instance }: { now: num
   };
 }
 
-/** `said`: what makes another Event of it; default: its note. Names are at most 253 characters long. */
+/** `said` distinguishes this Event from others and defaults to its note. Names have at most 253 characters. */
 export function eventKey({ about, reason, note }: Told, said = note): string {
   const digest = sha256(JSON.stringify([about.uid, reason, said])).toString('hex', 0, 8);
   return `${eventPrefix}${about.namespace}/${about.name.slice(0, 200).replace(/[^a-z0-9]+$/, '')}.${digest}`;
@@ -58,7 +58,7 @@ export function microTime(now: number): string {
 
 export function noteOf(text: string): string {
   if (Buffer.byteLength(text) <= longestNote) return text;
-  // What is cut in the middle of a character ends in one that stands for none.
+  // Truncating in the middle of a character leaves a replacement character at the end.
   return `${Buffer.from(text)
     .subarray(0, longestNote)
     .toString('utf8')
@@ -69,7 +69,7 @@ export function isThere(error: unknown): boolean {
   return error instanceof ApiError && error.reason === 'AlreadyExists';
 }
 
-/** The namespace is going, or gone, with all that is in it. */
+/** Whether the namespace is terminating or has been deleted. */
 export function isNowhere(error: unknown): boolean {
   if (!(error instanceof ApiError)) return false;
   return error.status === 404 || (error.status === 403 && error.message.includes('being terminated'));

@@ -1,20 +1,20 @@
-// Events that wait to be created, a queue for each namespace. Of each only the first is under way, so that a namespace
-// with thousands of them, or whose quota refuses them, keeps no other waiting. Their number is bounded: when there is no
-// more room, the namespace with the most gives up its last one, and so each may have its share.
+// Pending Events, in one queue per namespace. Only the head of each queue is in flight, so a namespace with thousands
+// of Events, or whose quota rejects them, does not delay others. The total is bounded: at the limit, the longest queue
+// drops its last Event, so that each namespace gets a fair share.
 
 import type { Told } from './event-body.ts';
 
 export const mostPending = 5_000;
 
 export class EventShares {
-  /** Events that found no place, or lost it. */
+  /** Events that were not queued, or were evicted. */
   dropped = 0;
   private readonly byNamespace = new Map<string, Map<string, Told>>();
   private readonly first: (key: string) => void;
   private readonly lost: (key: string, namespace: string) => void;
   private count = 0;
 
-  /** `first`: the Event of that key is its namespace's turn. `lost`: one was dropped. */
+  /** `first` is called when an Event reaches the head of its queue, and `lost` when one is dropped. */
   constructor(first: (key: string) => void, lost: (key: string, namespace: string) => void) {
     this.first = first;
     this.lost = lost;
@@ -42,7 +42,7 @@ export class EventShares {
     const own = this.byNamespace.get(namespace);
     if (this.count >= mostPending) {
       const richest = this.richest();
-      // Nobody has more than this one would have then.
+      // No other queue is longer than this one would become.
       if (richest === null || richest.size <= (own?.size ?? 0) + 1) return this.drop(key);
       const last = [...richest.keys()].at(-1) ?? '';
       this.remove(last);
@@ -54,7 +54,7 @@ export class EventShares {
     this.first(key);
   }
 
-  /** It was created, or need not be. */
+  /** Removes an Event that was created or is no longer needed. */
   remove(key: string): void {
     const namespace = namespaceIn(key);
     const own = this.byNamespace.get(namespace);

@@ -1,6 +1,6 @@
-// Events: what people are told about an Ingress, which has no conditions, about objects that proxies refuse, and about
-// proxies that do not answer (proxy-events.ts). Each is created once. Events are told, not kept: whoever drops one loses
-// a line of `kubectl describe` and no more, so their number is bounded (event-shares.ts).
+// Writes Events about Ingresses (which have no conditions), objects that proxies reject, and unresponsive proxies
+// (proxy-events.ts). Each is created once. Events are best-effort: dropping one loses only a line of `kubectl
+// describe`, so their number is bounded (event-shares.ts).
 
 import type { Observed } from '#operator/kubernetes/read-object.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
@@ -26,11 +26,11 @@ import { type Attempt, nothing } from './write-queue.ts';
 
 export interface EventOptions extends ProxyEventOptions {
   readonly source: { observed(key: string): Observed | undefined };
-  /** An Event of that namespace found no place. */
+  /** Called when an Event of that namespace is dropped. */
   readonly lost: (namespace: string) => void;
 }
 
-/** Of one object at a time. */
+/** The maximum number of Events for one object at a time. */
 const mostOfObject = 10;
 const mostRemembered = 20_000;
 /**
@@ -57,12 +57,12 @@ export class EventWriter implements Disposable {
     this.pending = new EventShares(options.mark, (_key, namespace) => options.lost(namespace));
   }
 
-  /** Events that found no place. */
+  /** Events dropped because the queues were full. */
   get dropped(): number {
     return this.pending.dropped;
   }
 
-  /** Events that wait, those about proxies aside. */
+  /** Pending Events, excluding those about proxies. */
   get waiting(): number {
     return this.pending.size;
   }
@@ -71,7 +71,7 @@ export class EventWriter implements Disposable {
     return key.startsWith(eventPrefix);
   }
 
-  /** A term as leader begins. What was told is not known, which costs an attempt each. */
+  /** Starts a term as leader. Existing Events are unknown, so each costs one attempt to create it. */
   begin(): void {
     this.pending.clear();
     this.proxies.begin();
@@ -114,7 +114,7 @@ export class EventWriter implements Disposable {
     this.doubted.set(name, cancel);
   }
 
-  /** A proxy that does not acknowledge is told on its Pod. */
+  /** Reports each proxy that does not acknowledge with an Event on its Pod. */
   lookAtSessions(acks: AckState): void {
     this.proxies.look(acks);
   }
@@ -161,12 +161,12 @@ export class EventWriter implements Disposable {
   }
 }
 
-/** Of an Ingress everything that was found; of our own kinds, which have conditions, only what proxies refuse. */
+/** All findings for an Ingress. Our own kinds have conditions, so they get Events only for proxy rejections. */
 function eventsOf({ object, conditions, diagnostics }: ObjectStatus, about: Told['about']): Told[] {
   const events = object.kind === 'Ingress' ? ingressEvents(diagnostics, about) : [];
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {
-    // How many proxies refuse it changes while they answer, and makes no other Event.
+    // The count of rejecting proxies changes as acks arrive, and must not create another Event.
     const note = noteOf(programmed.message.replace(/ \(\d+ of \d+ prox(y|ies)\)$/, ''));
     events.push({ about, reason: programmed.reason, action: 'Program', note });
   }

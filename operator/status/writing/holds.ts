@@ -1,24 +1,24 @@
-// Where nothing is written for a while because the API server refused it there or failed: by kind and namespace.
-// Thousands of objects must not ask one by one for what a missing rule refuses to all of them, or for Events whose own
-// etcd is down; and where one namespace has a rule, a quota or a webhook of its own, that keeps no other waiting.
+// Pauses writes per kind and namespace after the API server refused or failed one. Otherwise thousands of objects would
+// each retry a write that a missing RBAC rule forbids, or an Event whose etcd is down. A rule, quota or webhook in one
+// namespace does not delay the others.
 //
-// Once eight namespaces are on hold the others may be refused as well, so they are tried one after the other; one in which
-// something could be written is as free as ever.
+// Once eight namespaces are on hold, the others may be refused too, so they are tried one at a time. A successful write
+// lifts the restriction for its namespace.
 
 import type { Clock } from '#proxy/process/clock.ts';
 
 interface Hold {
-  /** How often in a row. */
+  /** Consecutive failures. */
   readonly failures: number;
   readonly until: number;
-  /** It failed and was not refused: over once the API server is back from being away. */
+  /** A transient failure rather than a refusal. The hold ends when the API server is reachable again. */
   readonly passing: boolean;
 }
 
 interface Kind {
   /** By namespace. */
   readonly holds: Map<string, Hold>;
-  /** With many on hold: when each namespace may be tried; in the past where it was, and nothing failed since. */
+  /** With many holds: when each namespace may be tried. In the past if it was tried and has not failed since. */
   readonly turns: Map<string, number>;
   lastTurn: number;
   prunedAt: number;
@@ -26,13 +26,13 @@ interface Kind {
 
 export interface HoldReason {
   readonly passing: boolean;
-  /** For how long, after so many in a row. */
+  /** The duration of the hold after this many consecutive failures. */
   readonly ms: (failures: number) => number;
 }
 
 /** With so many namespaces of a kind on hold the others wait for their turn. */
 const mostHolds = 8;
-/** Whoever still has something to write there has tried again by then. */
+/** Any pending write to the namespace has been retried by then. */
 const forgottenMs = 120_000;
 /** Milliseconds from one turn to the next, and for all of them together. */
 const turnMs = 200;
@@ -72,7 +72,7 @@ export class Holds {
     this.kinds.set(name, kind);
     prune(kind, now);
     const before = kind.holds.get(namespace);
-    // Of several that were under way together the first one has said it.
+    // Among concurrent requests, only the first failure counts.
     if (before !== undefined && before.until > now) return { ms: before.until - now, first: false };
     const first = kind.holds.size === 0;
     const failures = (before?.failures ?? 0) + 1;
@@ -82,7 +82,7 @@ export class Holds {
     return { ms: wait, first };
   }
 
-  /** Something was written there. */
+  /** Ends the hold after a successful write. */
   end(key: string): void {
     const [name, namespace] = placeOf(key);
     const kind = this.kinds.get(name);

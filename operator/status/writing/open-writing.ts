@@ -1,5 +1,5 @@
-// What the composition root needs for an operator that writes to a cluster: the conditions that objects bear already,
-// for the status table, and the writer once there is a table. Who leads is decided elsewhere.
+// Sets up status writing for the composition root: the objects' stored conditions for the status table, and the writer
+// once the table exists. Leader election happens elsewhere.
 
 import { onceBack } from '#operator/kubernetes/back-off.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
@@ -26,20 +26,20 @@ export interface WritingKit {
   readonly source: ObservedObjects;
   readonly leadership: Leadership;
   readonly nginx?: NginxOptions;
-  /** Whether every replica has told what its proxies run. Whoever knows it calls StatusWriter.refresh() then. */
+  /** Whether every replica has reported what its proxies run. Call StatusWriter.refresh() when it turns true. */
   readonly fleetKnown?: () => boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 export interface StatusWriting extends AsyncDisposable {
-  /** Of an object that the status table does not know yet. */
+  /** Stored conditions of an object that the status table does not know yet. */
   readonly stored: (key: string) => readonly Condition[];
-  /** The writer is its caller's to end. */
+  /** The caller must dispose of the writer. */
   start(statuses: StatusTable, store: Pick<Store, 'get'>): StatusWriter;
-  /** Another replica's proxies are known to the one that leads, and to no other. */
+  /** Only the leader knows the proxies of other replicas. */
   leads(): boolean;
-  /** Milliseconds since 1970, as the API server has them: replicas whose clocks differ say the same of certificates. */
+  /** The API server's time in milliseconds since 1970, so that replicas with clock skew agree on certificate expiry. */
   wallClock(): number;
 }
 

@@ -1,6 +1,6 @@
-// That a proxy does not acknowledge is told on its Pod: at once the first time, and then, however often it hangs, comes
-// back and hangs again, as a series: one Event that counts, written once in six minutes as other components of a cluster
-// do. The Event is the Pod's, whatever session it was in and whichever replica leads.
+// Reports a proxy that does not acknowledge with an Event on its Pod. The first occurrence is written immediately.
+// Repeats form a series: one Event with a count, updated at most every six minutes, as other cluster components do. The
+// Event belongs to the Pod, regardless of session or leader.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ApiError } from '#operator/kubernetes/client.ts';
@@ -21,7 +21,7 @@ export interface ProxyEventOptions {
 
 /** Milliseconds between two writes about one Pod. */
 export const seriesMs = 360_000;
-/** Beyond them the one that was told first is forgotten, and would begin anew. */
+/** Above this limit the oldest Pod is forgotten, and its series would start again. */
 const mostPods = 1_000;
 
 interface Silence {
@@ -30,7 +30,7 @@ interface Silence {
   times: number;
   written: number;
   at: number | null;
-  /** As the API server has it; 0 = not known. */
+  /** The count stored in the API server; 0 = unknown. */
   count: number;
 }
 
@@ -73,7 +73,7 @@ export class ProxyEvents {
   }
 
   private fellSilent(told: Told): void {
-    // Its note does not count: a Pod has one Event of that reason.
+    // The note is not part of the key: a Pod has one Event with this reason.
     const key = eventKey(told, '');
     const silence = this.silences.get(key) ?? { told, times: 0, written: 0, at: null, count: 0 };
     silence.times++;
@@ -92,11 +92,11 @@ export class ProxyEvents {
     }
     silence.written = times;
     silence.at = this.options.clock.now();
-    // What came meanwhile is told when its time has come.
+    // Occurrences during the write are reported in the next interval.
     if (silence.times > times) this.options.mark(key);
   }
 
-  /** Writes that it happened so many times more; what the Event counts then. */
+  /** Adds the new occurrences to the Event and returns its count. */
   private async counted(key: string, { told, count }: Silence, more: number): Promise<number> {
     if (count > 0) {
       const written = await this.patch(key, told, count + more);
@@ -108,7 +108,7 @@ export class ProxyEvents {
     } catch (error) {
       if (!isThere(error)) throw error;
     }
-    // A former leader told it, or this one before it was started anew.
+    // A previous leader created the Event, or this replica did before a restart.
     const present = await this.read(key, told);
     if (more === 1 && this.options.wallClock() - present.at < seriesMs) return present.count;
     return (await this.patch(key, told, present.count + more)) ?? 0;
@@ -121,7 +121,7 @@ export class ProxyEvents {
     await client.request({ method: 'POST', path: eventsPath(told.about.namespace), body });
   }
 
-  /** Null when it is there no longer: Events live for an hour. */
+  /** Returns null if the Event has expired; Events live for an hour. */
   private async patch(key: string, told: Told, count: number): Promise<number | null> {
     try {
       await this.change(key, told, seriesOf(count, this.options.wallClock()));
@@ -132,7 +132,7 @@ export class ProxyEvents {
     }
   }
 
-  /** By a change that changes nothing, which needs no further right. */
+  /** Reads the Event with a no-op patch, which needs no extra permission. */
   private async read(key: string, told: Told): Promise<{ readonly count: number; readonly at: number }> {
     const { series, eventTime } = (await this.change(key, told, {})) as Mapping;
     const { count, lastObservedTime } = (series ?? {}) as Mapping;

@@ -1,12 +1,11 @@
-// What the API server refuses of what is written, in the log: of each kind of object and answer one line a minute, which
-// names one object and how many others there were since the last. Thousands of objects may be refused at once, and for
-// as long as nobody mends what they are refused for.
+// Logs writes that the API server refuses: one line a minute per object kind and response, naming one object and
+// counting the others since the last line. Thousands of objects may be refused at once, until the cause is fixed.
 
 import { ApiError } from '#operator/kubernetes/client.ts';
 import type { Log } from '#proxy/process/log.ts';
 
 const minuteMs = 60_000;
-/** Kinds and answers are few; should there be more, they share a line. */
+/** There are few combinations of kind and response. Any above this limit share one line. */
 const mostTopics = 64;
 
 export class Refusals {
@@ -28,7 +27,7 @@ export class Refusals {
     this.tell(`${kind} ${status}`, status === 404 ? missing : 'the API server rejected a status update', told);
   }
 
-  /** An Event of that namespace found no place among thousands. */
+  /** Reports that an Event of that namespace was dropped because thousands are queued. */
   lost(namespace: string): void {
     this.tell('Event', 'too many Events to write; some are dropped', { namespace });
   }

@@ -1,9 +1,9 @@
-// What is to be written under the `status` of an object now: nothing when that stands there, nothing yet while it may
-// still pass, else one server-side apply with the uid and resourceVersion that the source has seen. status-writer.ts
-// decides when an object is looked at.
+// Decides what to write to an object's `status`: nothing if it is up to date, nothing yet if the state may be
+// transient, otherwise one server-side apply with the uid and resourceVersion that the source has seen.
+// status-writer.ts decides when an object is checked.
 //
-// Objects that are not ours are left alone: an HTTPServer of another className, an Ingress of another class. What we
-// wrote while they were ours is taken back, by applying nothing under our name; what others wrote stays.
+// HTTPServers and Ingresses of another class are left alone. If one used to be ours, an empty apply under our field
+// manager removes what we wrote and keeps what others wrote.
 //
 // An address is given to an Ingress once its routes and endpoints are acknowledged, and then stays while it is ours. One
 // that is sound and has no routes, because it is a canary or others have its hosts, gets it too: who deploys waits for it.
@@ -25,15 +25,15 @@ import { type Attempt, nothing } from './write-queue.ts';
 export interface AttemptOptions {
   readonly client: Pick<ApiClient, 'request'>;
   readonly statuses: StatusTable;
-  /** As compile has it. */
+  /** The object as compile sees it. */
   readonly objectOf: (key: string) => RawObject | undefined;
-  /** As the API server has it, as far as the source has seen. */
+  /** The object in the API server, as the source last saw it. */
   readonly observed: (key: string) => Observed | undefined;
   readonly addresses: () => readonly PublishedAddress[];
   /** Whether another controller writes the object's status, although we serve it. */
   readonly leavesStatus?: (object: RawObject) => boolean;
   readonly className: string;
-  /** Whether every replica has told what its proxies run; asked for the first ten seconds of a term. */
+  /** Whether every replica has reported what its proxies run. Used in the first ten seconds of a term. */
   readonly fleetKnown: () => boolean;
   readonly clock: Clock;
   /** Milliseconds since 1970. */
@@ -42,22 +42,22 @@ export interface AttemptOptions {
 
 /** Milliseconds. */
 const writerTimes = {
-  /** Proxies are about to answer. */
+  /** Delay while acks from proxies are expected. */
   pending: 2_000,
-  /** Only how many proxies run it has changed. */
+  /** Delay when only the number of proxies running the object has changed. */
   progress: 10_000,
-  /** For proxies and replicas to come back after a start: that they are missing is not yet news. */
+  /** Time for proxies and replicas to reconnect after a start, before they are reported as missing. */
   fleet: 10_000,
-  /** For the first addresses of a backend. */
+  /** Time to wait for a backend's first addresses. */
   backends: 10_000,
   /** For older Ingresses with the same paths to go: who replaces one, or its whole namespace, asks as soon as there is an address. */
   taken: 20_000,
-  /** Doubled each time that somebody writes over what we wrote. */
+  /** Doubled each time another writer overwrites our status. */
   overwritten: 1_000,
 };
 const longestOverwritten = 300_000;
 
-/** What is remembered of an object: since when something is waited for, and what was written. */
+/** Per-object state: when each wait began, and what was written. */
 interface Track {
   pendingSince: number | null;
   backendsSince: number | null;
@@ -66,7 +66,7 @@ interface Track {
   overwrittenSince: number | null;
   overwritten: number;
   written: unknown;
-  /** What the API server answered, until the source has seen it. */
+  /** The API server's response, kept until the source has seen that version. */
   answer: Observed | null;
 }
 
@@ -96,7 +96,7 @@ export class StatusAttempts {
     this.since = options.clock.now();
   }
 
-  /** A term as leader begins: nothing is known of what was written before, and not everything of the fleet. */
+  /** Starts a term as leader. Earlier writes are unknown, and the fleet is only partly known. */
   begin(): void {
     this.tracks.clear();
     this.awaiting.clear();
@@ -132,7 +132,7 @@ export class StatusAttempts {
         ? this.attemptAddresses(looked)
         : this.attemptConditions(looked)
       : this.withdraw(looked);
-    // Of thousands of objects to which nothing is to be said nothing is kept.
+    // Keep no state for the thousands of objects that need no write.
     if (attempt.kind !== 'nothing') this.tracks.set(key, track);
     return attempt;
   }
@@ -141,7 +141,7 @@ export class StatusAttempts {
     const { statuses, className } = this.options;
     if (object.kind === 'HTTPServer') return (object.spec['className'] ?? 'easegress') === className;
     if (object.kind !== 'Ingress') return true;
-    // One of ours without any unit has findings that say why; one of another class has none.
+    // An object of our class without units has findings that explain why; one of another class has none.
     return statuses.hasUnits(key) || diagnostics.some(({ code }) => !aboutClass.has(code));
   }
 
@@ -166,7 +166,7 @@ export class StatusAttempts {
       if (wait > 0) return later(wait);
     }
     const body = addressesBody(addresses, present.status);
-    // What stands there may be another's, in the very same words.
+    // Another controller may have written an identical status.
     if (body === null && published) return this.settled(track);
     return this.apply(looked, { loadBalancer: { ingress: addresses } }, addresses);
   }
@@ -176,7 +176,7 @@ export class StatusAttempts {
     return looked.present.managers.includes(this.manager) ? this.apply(looked, null, withdrawn) : nothing;
   }
 
-  /** Milliseconds until an address may be published; null = not before something happens. */
+  /** Milliseconds until an address may be published; null = wait for a change. */
   private untilReached({ key, status: { conditions, diagnostics }, track }: Looked): number | null {
     const { statuses, clock } = this.options;
     const idle = !statuses.hasUnits(key) && diagnostics.every(({ severity }) => severity !== 'error');
@@ -197,7 +197,7 @@ export class StatusAttempts {
     return wait;
   }
 
-  /** Milliseconds for which what is wanted may still pass. */
+  /** Milliseconds to wait in case the desired conditions are transient. */
   private patience(track: Track, wanted: readonly Condition[], present: readonly Condition[]): number {
     const { clock } = this.options;
     const programmed = conditionOf(wanted, conditionTypes.programmed);
@@ -231,12 +231,12 @@ export class StatusAttempts {
     return nothing;
   }
 
-  /** `wanted`: the same value as long as the same is wanted. */
+  /** `wanted` keeps the same value for as long as the desired status is unchanged. */
   private apply(looked: Looked, status: Mapping | null, wanted: unknown): Attempt {
     const { clock } = this.options;
     const { track } = looked;
     if (track.written === wanted) {
-      // Somebody else wants it otherwise. Each time we are slower, so that two who disagree are no load.
+      // Another writer overwrote the status. Back off further each time, so that the conflict causes little load.
       track.overwrittenSince ??= clock.now();
       const wait = Math.min(longestOverwritten, writerTimes.overwritten * 2 ** Math.min(track.overwritten, 20));
       const left = track.overwrittenSince + wait - clock.now();
@@ -246,7 +246,7 @@ export class StatusAttempts {
       try {
         await this.send(looked, status, wanted);
       } catch (error) {
-        // A store that was restored from a backup no longer knows what it answered, and no watch will ever tell it.
+        // An API server restored from a backup has lost the version that it returned, and no watch will deliver it.
         if (error instanceof ApiError && error.status === 409) track.answer = null;
         if (error instanceof ApiError && error.message.includes('.status.conditions: field not declared')) {
           this.summed = false;
@@ -277,14 +277,14 @@ export class StatusAttempts {
     Object.assign(track, { written: wanted, pendingSince: null, backendsSince: null, overwrittenSince: null });
     const { observed } = readKept(kind, readApiObject(answer));
     const seen = this.options.observed(key);
-    // The watch may have been quicker than the answer.
+    // The watch event may have arrived before the response.
     if (observed !== null && isBefore(seen?.version ?? '', observed.version)) track.answer = observed;
   }
 }
 
 const withdrawn = Symbol('withdrawn');
 
-/** Findings about an Ingress that say that it is not served by us at all. */
+/** Findings which mean that this operator does not serve the Ingress at all. */
 const aboutClass: ReadonlySet<string> = new Set(['IngressClassNotFound', 'ParametersNotSupported']);
 
 function newTrack(): Track {
@@ -303,7 +303,7 @@ function later(ms: number): Attempt {
   return { kind: 'later', ms };
 }
 
-/** Only Programmed may say the same in other words. */
+/** Only Programmed may differ in its message alone. */
 function sameButMessage(wanted: Condition, present: Condition | undefined): boolean {
   if (present === undefined) return false;
   return sameCondition(

@@ -1,5 +1,5 @@
-// What stands under `status` of an object, from its conditions, and whether that is there already. Pure but for the time
-// it is handed. Of what is there only our own entries are compared: another class's are another operator's.
+// Builds an object's `status` from its conditions and compares it with the stored one. Pure; the time is passed in.
+// Only our own entries are compared, since those of another class belong to another operator.
 //
 //   HTTPServer                        status: {conditions: […]}
 //   Pipeline, Filter, GlobalFilter    status: {classes: [{className, conditions: […]}], conditions: […]}
@@ -14,7 +14,7 @@ import type { PublishedAddress } from './addresses.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
 
-/** As it is sent; the API's other fields are Condition's. */
+/** A condition as sent to the API server. */
 interface WrittenCondition extends Condition {
   /** RFC 3339, seconds. */
   readonly lastTransitionTime: string;
@@ -86,7 +86,7 @@ function sameConditions(before: readonly Condition[], wanted: readonly Condition
   );
 }
 
-/** Our conditions as the object has them; what is no condition of ours, or cannot be read, is left out. */
+/** Our conditions as stored in the object. Foreign and unreadable conditions are left out. */
 export function presentConditions(kind: string, className: string, status: Mapping): readonly WrittenCondition[] {
   const entry =
     kind === 'HTTPServer' ? status : listOf(status['classes']).find((each) => each['className'] === className);
@@ -122,7 +122,7 @@ export function hasAddresses(status: Mapping): boolean {
   return presentAddresses(status).length > 0;
 }
 
-/** As they stand, fields in our order. */
+/** The stored addresses, with their fields in our order. */
 function presentAddresses(status: Mapping): readonly Mapping[] {
   const { loadBalancer } = status;
   const balancer = typeof loadBalancer === 'object' && loadBalancer !== null ? (loadBalancer as Mapping) : {};

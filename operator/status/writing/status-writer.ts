@@ -1,10 +1,10 @@
-// The leader's hand on the cluster: what the status table says of objects, written to the API server as `status` and as
-// Events. An operator that comes back to ten thousand programmed objects writes nothing.
+// The leader writes the status table to the API server, as `status` and as Events. An operator that restarts with ten
+// thousand programmed objects writes nothing.
 //
 //   status table ─▶ mark ─▶ queue ─▶ compare with what the source saw ─▶ apply          (status-attempts.ts)
 //                                └─▶ findings that were not told yet   ─▶ create Event   (event-writer.ts)
 //
-// Replicas that do not lead keep no queue; who begins to lead looks at every object once.
+// Other replicas keep no queue. A new leader checks every object once.
 
 import { ApiError, SilentError, type ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
@@ -23,20 +23,20 @@ export interface StatusWriterOptions {
   readonly client: Pick<ApiClient, 'request'>;
   readonly leadership: Leadership;
   readonly statuses: StatusTable;
-  /** As compile has it. */
+  /** The object as compile sees it. */
   readonly objectOf: (key: string) => RawObject | undefined;
   readonly source: ObservedObjects;
   readonly addresses: AddressSource;
   /** Whether another controller writes the object's status, although we serve it. */
   readonly leavesStatus?: (object: RawObject) => boolean;
   readonly className: string;
-  /** Who writes, in Events. */
+  /** The reporting instance named in Events. */
   readonly instance: string;
-  /** Whether every replica has told what its proxies run; then refresh() is called. Default: it is known. */
+  /** Whether every replica has reported what its proxies run; refresh() is called then. Default: true. */
   readonly fleetKnown?: () => boolean;
-  /** Calls back when the API server, which was away, answers again; returns what ends that. */
+  /** Calls `listener` when the API server is reachable again. Returns an unsubscribe function. */
   readonly onBack?: (listener: () => void) => () => void;
-  /** Whether it is away. */
+  /** Whether the API server is unreachable. */
   readonly away?: () => boolean;
   readonly clock: Clock;
   /** Milliseconds since 1970. */
@@ -80,7 +80,7 @@ export class StatusWriter implements Disposable {
     this.queue = new WriteQueue({
       mayWrite: () => leadership.mayWrite(),
       attempt: (key) => (this.events.owns(key) ? this.events.attempt(key) : this.attempts.attempt(key)),
-      // That nothing is answered, or everything forbidden by a server that starts, is told once for all that need it.
+      // An outage, or a starting API server that forbids everything, is logged once for all components.
       failed: (key, error) => {
         if ((error instanceof ApiError || error instanceof SilentError) && !away()) refusals.refused(key, error);
       },
@@ -113,7 +113,7 @@ export class StatusWriter implements Disposable {
     return this.queue.inFlight;
   }
 
-  /** What the status table made of `change`. */
+  /** Takes the statuses that the table computed from `change`. */
   take(changed: ReadonlyMap<string, ObjectStatus | null>, { acks, delta }: StatusChange): void {
     if (!this.options.leadership.leading) return;
     for (const [key, status] of changed) {
@@ -125,7 +125,7 @@ export class StatusWriter implements Disposable {
     if (acks !== undefined) this.events.lookAtSessions(acks);
   }
 
-  /** Looks at everything again: the addresses are others, or what is known of the fleet is complete now. */
+  /** Rechecks every object, after the addresses changed or the fleet became fully known. */
   refresh(): void {
     const { leadership, statuses } = this.options;
     if (leadership.leading) for (const [key, status] of statuses.all) this.look(key, status);

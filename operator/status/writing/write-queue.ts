@@ -1,6 +1,6 @@
-// Writes to the API server that are due, by key: each key once, at most four requests at a time, and none while we may
-// not write. What a write is, its owner says at the moment it is made, so that whatever changed meanwhile is in it and a
-// key that waits long is written once.
+// A queue of API server writes, deduplicated by key. At most four requests run at a time, and none while writing is not
+// allowed. The owner builds each write just before it is sent, so it includes the latest changes and a key that waits
+// long is written once.
 //
 //   mark(key) ──▶ due ──may we?──▶ attempt ──▶ nothing to write · later · a request ──▶ done
 //                  ▲                                               │           └─ conflict, refusal: that key backs off
@@ -25,9 +25,9 @@ export interface WriteQueueOptions {
   readonly mayWrite: () => boolean;
   /** What is to be written for the key now. */
   readonly attempt: (key: string) => Attempt;
-  /** A request that failed and will be made again; told for the first of a row, and for one of an outage. */
+  /** Reports a failed request that will be retried: the first of consecutive failures, and one per outage. */
   readonly failed: (key: string, error: unknown) => void;
-  /** What is begun only when nothing else is due, and has half of the room: Events, which are told and not kept. */
+  /** Low-priority keys (best-effort Events). They start only when nothing else is due and get half of the slots. */
   readonly givesWay: (key: string) => boolean;
   readonly clock: Clock;
   readonly random: () => number;
@@ -35,13 +35,13 @@ export interface WriteQueueOptions {
 
 export interface WriteCounts {
   writes: number;
-  /** Answered 409: what we knew was old. */
+  /** 409 responses: our copy was stale. */
   conflicts: number;
   /** Any other refusal by the API server. */
   refused: number;
-  /** Answered 404 although the object is there: its kind has no status to write. */
+  /** 404 responses for an existing object: its kind has no status subresource. */
   missing: number;
-  /** No answer, or one of 429 and 5xx. */
+  /** No response, 429 or 5xx. */
   failed: number;
 }
 
@@ -54,10 +54,10 @@ interface Entry {
 }
 
 const atOnce = 4;
-/** Of kinds that fail somewhere: each may take half a minute, and others are to be written meanwhile. */
+/** Slots for kinds that are failing somewhere. Each request may take 30 s and must not block other kinds. */
 const ofFailing = 2;
 const longestAskedMs = 60_000;
-/** So often in a row an object is not found before that is more than a watch that comes late. */
+/** Consecutive 404s that a lagging watch can still explain. */
 const mostMissed = 3;
 
 export class WriteQueue implements Disposable {
@@ -65,13 +65,13 @@ export class WriteQueue implements Disposable {
   private readonly options: WriteQueueOptions;
   private readonly entries = new Map<string, Entry>();
   private readonly due = new Set<string>();
-  /** Of what gives way. */
+  /** Low-priority keys that are due. */
   private readonly dueLast = new Set<string>();
   private running = 0;
   private runningLast = 0;
-  /** Of kinds that failed somewhere when they were begun. */
+  /** Running requests whose kind was failing somewhere when they started. */
   private runningFailing = 0;
-  /** Requests in a row for which there was no connection. */
+  /** Consecutive requests that could not connect. */
   private outages = 0;
   private cancelPause: (() => void) | null = null;
   private readonly holds: Holds;
@@ -83,7 +83,7 @@ export class WriteQueue implements Disposable {
     this.holds = new Holds(options.clock);
   }
 
-  /** Keys that are to be looked at. Bounded by the objects there are. */
+  /** The number of queued keys, bounded by the number of objects. */
   get size(): number {
     return this.entries.size;
   }
@@ -92,16 +92,16 @@ export class WriteQueue implements Disposable {
     return this.running;
   }
 
-  /** Something about the key is new. */
+  /** Marks the key as changed. */
   mark(key: string): void {
     if (this.ended) return;
     const entry = this.entries.get(key);
     if (entry?.state === 'running') entry.again = true;
-    // One that backs off goes on doing so: what it waits for has nothing to do with what is new.
+    // A key in backoff stays there, because the change is unrelated to its failure.
     else if (entry === undefined || entry.failures === 0) this.makeDue(key);
   }
 
-  /** What a conflict waits for has come. */
+  /** Retries after a conflict, once the newer version has arrived. */
   retry(key: string): void {
     const entry = this.entries.get(key);
     if (entry?.state === 'waiting') this.makeDue(key);
@@ -109,7 +109,7 @@ export class WriteQueue implements Disposable {
 
   /** Starts what may be started; also called when we may write again. */
   pump(): void {
-    // One walk over each: to begin anew for every key is to pass all that went before.
+    // Iterate each set once. Restarting for every key would rescan all earlier entries.
     for (const key of this.due) {
       if (!this.mayBegin) return;
       if (this.hasRoom(key)) this.begin(key);
@@ -120,7 +120,7 @@ export class WriteQueue implements Disposable {
     }
   }
 
-  /** The API server is back: what it did not answer is nothing to go on waiting for. */
+  /** The API server is reachable again, so requests that got no response need not wait any longer. */
   resume(): void {
     this.outages = 0;
     this.holds.endPassing();
@@ -130,7 +130,7 @@ export class WriteQueue implements Disposable {
     this.pump();
   }
 
-  /** Forgets everything that is not under way: somebody else writes now. */
+  /** Drops everything that is not in flight, because another replica writes now. */
   clear(): void {
     for (const [key, entry] of this.entries) {
       entry.cancel?.();
@@ -164,7 +164,7 @@ export class WriteQueue implements Disposable {
     (this.options.givesWay(key) ? this.dueLast : this.due).add(key);
     if (this.pumping) return;
     this.pumping = true;
-    // Together with what else is marked in this turn of the loop.
+    // Batch with the other keys marked in this event loop turn.
     queueMicrotask(() => {
       this.pumping = false;
       this.pump();
@@ -200,7 +200,7 @@ export class WriteQueue implements Disposable {
       this.outages = 0;
       this.holds.end(key);
       entry.failures = 0;
-      // What was written is compared with what is wanted only when there is news.
+      // After a write, check the key again only if it changed meanwhile.
       if (entry.again && this.entries.get(key) === entry) {
         entry.again = false;
         this.makeDue(key);
@@ -223,7 +223,7 @@ export class WriteQueue implements Disposable {
     const { random } = this.options;
     const status = error instanceof ApiError ? error.status : 0;
     if (status === 404) {
-      // Gone, of which the watch will tell; then there is nothing to write.
+      // The object is gone. Once the watch reports that, there is nothing to write.
       entry.failures++;
       if (entry.failures < mostMissed) return this.wait(key, entry, backOffMs(entry.failures + 4, random));
       this.counts.missing++;
@@ -238,13 +238,13 @@ export class WriteQueue implements Disposable {
       if (status === 409) this.counts.conflicts++;
       else this.counts.refused++;
       if (status !== 409 && entry.failures === 1) this.options.failed(key, error);
-      // What is refused will be so again until somebody changes something.
+      // A refusal will repeat until its cause is fixed.
       this.wait(key, entry, backOffMs(status === 409 ? entry.failures : entry.failures + 4, random));
       return;
     }
     this.counts.failed++;
     if (status !== 0 || error instanceof SilentError) {
-      // It may be this one alone that the API server cannot take: that must not slow down the others for long.
+      // The failure may be specific to this object, so it must not delay the others for long.
       entry.failures++;
       return this.hold(key, entry, error);
     }
@@ -261,7 +261,7 @@ export class WriteQueue implements Disposable {
     const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, longestAskedMs) : 0;
     const { ms, first } = this.holds.begin(key, {
       passing: !refused,
-      // What is refused will be so again until somebody changes something.
+      // A refusal will repeat until its cause is fixed.
       ms: (failures) => Math.max(asked, backOffMs(refused ? failures + 4 : failures, random)),
     });
     if (first) this.options.failed(key, error);

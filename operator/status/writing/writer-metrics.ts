@@ -1,4 +1,4 @@
-// What the operator counts about its writes to the API server.
+// Metrics for the operator's writes to the API server.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { StatusWriter } from './status-writer.ts';
