@@ -1,4 +1,4 @@
-// What the operator counts about admission.
+// The operator's admission metrics.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { CaBundle } from './ca-bundle.ts';

@@ -1,7 +1,6 @@
-// Tells the API server whose certificates to accept from the webhook, and where to ask: `caBundle` and the path of the
-// ValidatingWebhookConfiguration that the chart makes and leaves without them. The leader alone writes them, whenever
-// they are not what they should be: after an upgrade of the chart, or when the authority is exchanged. Nothing else of
-// the object is touched.
+// Sets `caBundle` and the path in the ValidatingWebhookConfiguration, which the chart creates without them. Only the
+// leader writes them, whenever they differ from the desired values: after a chart upgrade or a CA rotation. The rest of
+// the object is left alone.
 
 import { backOffMs, onceBack } from '#operator/kubernetes/back-off.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
@@ -15,11 +14,11 @@ import { webhookPatch } from './webhook-patch.ts';
 
 export interface CaBundleOptions {
   readonly client: ApiClient;
-  /** Of the configuration. */
+  /** Name of the webhook configuration. */
   readonly name: string;
-  /** PEM, as it is now. */
+  /** Returns the current certificate as PEM. */
   readonly certificate: () => string;
-  /** The last step of where the API server asks. */
+  /** The secret last segment of the path that the API server calls. */
   readonly proof: () => string;
   readonly leadership: Leadership;
   readonly clock: Clock;
@@ -29,7 +28,7 @@ export interface CaBundleOptions {
 
 export interface CaBundle extends Disposable {
   readonly written: number;
-  /** The authority, or who leads, may have changed. */
+  /** Call when the CA or the leader may have changed. */
   look(): void;
 }
 
@@ -90,7 +89,7 @@ class BundleKeeper implements CaBundle {
     this.watch[Symbol.dispose]();
   }
 
-  /** One write at a time; what it makes of the object comes back by the watch, and is looked at again. */
+  /** One write at a time. The watch delivers the updated object, which is then checked again. */
   private async step(): Promise<void> {
     const { client, name, leadership, clock, random, log, certificate, proof } = this.options;
     if (this.writing || this.ended || this.current === null || !leadership.mayWrite()) return;
@@ -111,12 +110,12 @@ class BundleKeeper implements CaBundle {
         'updated the certificate authority of the webhook',
       );
     } catch (error) {
-      // Somebody else changed it meanwhile (422: the test did not hold), which the watch tells.
+      // A concurrent change (422: the patch's test failed). The watch will deliver it.
       const overtaken =
         error instanceof ApiError && (error.status === 409 || error.status === 422 || error.status === 404);
       this.failures++;
       again = backOffMs(this.failures, random);
-      // Once each; and that the API server is away is told for everything together.
+      // Log each error once. An API server outage is logged centrally.
       const { message } = troubleOf(error);
       if (overtaken || message === this.complained || client.reach.state === 'away') return;
       this.complained = message;

@@ -1,11 +1,11 @@
-// What admission says of an object: the findings that its condition would show, told before it is stored. It reads the
-// object with the same schemas and looks up what it names, nothing else, so an answer costs the same among ten thousand
-// objects as among ten.
+// Validates an object at admission, reporting the findings that its conditions would show once stored. It only parses
+// the object with the same schemas and looks up its references, so a review costs the same among ten thousand objects
+// as among ten.
 //
 // - Our kinds: errors deny, and so do unknown fields, which on an object that is stored are a warning only.
 // - An update is denied by errors that the object did not have before: one that became wrong by an upgrade of ours can
 //   still be edited, scaled, labelled and mended step by step.
-// - What it says by itself is judged, as compile would judge it alone; what it names is only looked up, and may come later.
+// - The object is validated as if compiled alone. Its references are only looked up, and may be created later.
 // - Ingresses, which many controllers share, are never denied: what is wrong with one of ours is a warning.
 
 import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
@@ -28,11 +28,11 @@ import { sizeFault } from './size.ts';
 import { aboutNginxClass, warningOf } from './warning-text.ts';
 
 export interface JudgeKit {
-  /** By key of the object. */
+  /** Looks up an object by its key. */
   readonly find: (key: string) => RawObject | undefined;
-  /** Of the HTTPServers that are ours. */
+  /** The class of the HTTPServers that this operator handles. */
   readonly className: string;
-  /** Of the Ingresses that are ours: the class they name, and the controller of that class. */
+  /** The class of the Ingresses that this operator handles, and that class's controller. */
   readonly ingressClass: string;
   readonly ingressController: string;
   /** That class needs no IngressClass object. */
@@ -40,7 +40,7 @@ export interface JudgeKit {
   readonly compiler: CompilerOptions;
   /** Findings about hosts that other namespaces have. */
   readonly lostHosts: (object: RawObject) => readonly Diagnostic[];
-  /** Whether names that lead nowhere may be told: not to somebody who would learn from it which there are. */
+  /** Whether to report unresolved references. An untrusted caller could use them to learn which objects exist. */
   readonly tellsNames: boolean;
 }
 
@@ -51,13 +51,13 @@ export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   if (subResource !== '' || (operation !== 'CREATE' && operation !== 'UPDATE')) return admitted;
   const kind = kindOf(request);
   if (kind === null || object === null || object === undefined) return admitted;
-  // Of the many that other gateways have nothing else is read.
+  // Other gateways may have many objects, so read no further.
   if (!isOurs(kind, object, kit)) return admitted;
   const before = operation === 'UPDATE' ? (oldObject ?? null) : null;
   const fault = sizeFault(judged(object));
   const known = before === null ? null : sizeFault(judged(before));
   if (fault !== null) return tooMuch(request, fault, kind.kind === 'Ingress' || known !== null);
-  // What could not be judged before may be mended step by step; nobody knows what was wrong with it.
+  // An object that could not be validated before may be fixed step by step, since its earlier errors are unknown.
   if (before !== null && known !== null) return admitted;
   if (before !== null && sameMeaning(kind, object, before)) return admitted;
   const read = readObject(request, object);
@@ -68,17 +68,17 @@ export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   if (kind.kind === 'Ingress') return { errors: [], warnings: [...found.map(warningOf), ...missing(read.object, kit)] };
   const earlier = before === null ? [] : findingsOf(readObject(request, before), kit);
   const errors = newFindings(found.filter(denies), earlier.filter(denies));
-  // What an update may keep is told all the same.
+  // Errors that an update may keep are still reported, as warnings.
   const warnings = found.filter((one) => !errors.includes(one));
   return { errors: errors.map(causeOf), warnings: [...warnings.map(warningOf), ...missing(read.object, kit)] };
 }
 
-/** All that is read of it; status and what the API server notes are not. */
+/** The part of the object that is validated: everything except status and the API server's own metadata. */
 function judged({ metadata, status: _status, ...rest }: Mapping): Mapping {
   return { ...rest, annotations: isMapping(metadata) ? metadata['annotations'] : metadata };
 }
 
-/** Its condition says the same, of what of it is served. */
+/** The object's condition reports the same for the part that is served. */
 function tooMuch({ kind, namespace, name }: AdmissionRequest, fault: string, mayCome: boolean): Verdict {
   const message = visible(`${kind.kind} ${namespace}/${name}: the object ${fault}`);
   return mayCome
@@ -86,14 +86,14 @@ function tooMuch({ kind, namespace, name }: AdmissionRequest, fault: string, may
     : { errors: [{ field: '', message, reason: 'InvalidField' }], warnings: [] };
 }
 
-/** Null = nobody asks us about that one, or it is of a version that we do not know. */
+/** Null if the webhook does not cover this kind or does not know its version. */
 function kindOf({ kind: { group, version, kind: name } }: AdmissionRequest): ResourceKind | null {
   const kind = resourceKindsByName.get(name);
   if (kind?.group !== group || kind.version !== version) return null;
   return kind.group === ownGroup || kind.kind === 'Ingress' ? kind : null;
 }
 
-/** Labels, owners and status are nobody's mistake; annotations of an Ingress say what is served. */
+/** Labels, owners and status cannot make an object invalid. An Ingress's annotations do affect what is served. */
 function sameMeaning({ kind }: ResourceKind, after: Mapping, before: Mapping): boolean {
   return sameValue(meaning(kind, after), meaning(kind, before));
 }
@@ -105,13 +105,13 @@ function meaning(kind: string, object: Mapping): Mapping {
 
 interface Reading {
   readonly object: RawObject | null;
-  /** About what stands beside its fields. */
+  /** Findings about stray keys next to the object's own fields. */
   readonly strays: readonly Diagnostic[];
 }
 
 function readObject({ name, namespace }: AdmissionRequest, object: Mapping): Reading {
   const meta = isMapping(object['metadata']) ? object['metadata'] : {};
-  // A name that the API server is still to make is not in the object.
+  // With generateName, the object may not have a name yet.
   const stated = [meta['name'], name, meta['generateName']].filter((text) => typeof text === 'string');
   const known = stated.find((text) => text !== '') ?? 'unnamed';
   const named = { ...object, metadata: { ...meta, name: known, namespace } };
@@ -166,10 +166,13 @@ function legacyClassOf({ metadata }: Mapping): unknown {
   return isMapping(annotations) ? annotations[legacyClassAnnotation] : undefined;
 }
 
-/** What somebody else may mend later: the chart has the ports. */
+/** Findings that can be fixed elsewhere later: ports are configured in the chart. */
 const notYet: ReadonlySet<DiagnosticCode> = new Set(['PortNotExposed']);
 
-/** On a stored object an unknown field is a warning, so that a rollback takes nothing down; here somebody can mend it. */
+/**
+ * An unknown field is a warning on a stored object, so that a rollback breaks nothing. At admission it is denied,
+ * because the author can still fix it.
+ */
 function denies({ severity, code }: Diagnostic): boolean {
   return (severity === 'error' && !notYet.has(code)) || code === 'UnknownField';
 }

@@ -1,11 +1,11 @@
-// What an object names that is not there yet: legal, since objects may come in any order, and told, since it is what a
-// slip in a name looks like. One look-up for each name. Secrets are left out: those that nobody names yet are not known.
+// Warns about references to objects that do not exist yet. They are legal, since objects may arrive in any order, but a
+// typo looks the same. Each name costs one lookup. Secrets are skipped, because unreferenced ones are not known.
 
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 
 type Find = (key: string) => RawObject | undefined;
 
-/** Names that are looked up, and what is told of them. */
+/** Limits on the names looked up and on those reported. */
 const mostNames = 10_000;
 const mostTold = 8;
 
@@ -14,7 +14,7 @@ interface Reference {
   readonly name: string;
   /** Field that holds the first such name. */
   readonly path: string;
-  /** What is so until it is there. */
+  /** The consequence while the object is missing. */
   readonly result: string;
 }
 
@@ -69,7 +69,7 @@ function* ofPipeline(spec: unknown): Generator<Reference> {
     yield* named(field(filter, 'filterRef'), 'name', { kind: 'Filter', path: `${at}.filterRef.name`, result });
     for (const [j, pool] of entries(filter, 'pools')) {
       const service = field(pool, 'service');
-      // One of another namespace needs more than being there.
+      // For a Service in another namespace, existence alone is not enough.
       if (typeof field(service, 'namespace') === 'string') continue;
       yield* named(service, 'name', { kind: 'Service', path: `${at}.pools[${j}].service.name`, result });
     }

@@ -1,4 +1,4 @@
-// The question and the answer of admission (admission.k8s.io/v1), as far as we read and write them.
+// The parts of the AdmissionReview request and response (admission.k8s.io/v1) that the webhook uses.
 
 import { z } from 'zod';
 import { fitted } from './warning-text.ts';
@@ -24,7 +24,7 @@ const reviewSchema = z.object({
 
 export type AdmissionRequest = z.infer<typeof reviewSchema>['request'];
 
-/** Null = it is no review that we understand. */
+/** Returns null if the body is not a supported review. */
 export function readReview(body: unknown): AdmissionRequest | null {
   const read = reviewSchema.safeParse(body);
   return read.success ? read.data.request : null;
@@ -38,7 +38,7 @@ export interface Cause {
 }
 
 export interface Verdict {
-  /** None = the object may come in. */
+  /** Empty if the object is admitted. */
   readonly errors: readonly Cause[];
   readonly warnings: readonly string[];
 }
@@ -71,7 +71,7 @@ function textOf({ field, message }: Cause): string {
   return field === '' ? message : `${field}: ${message}`;
 }
 
-/** The API server cuts what is longer, once it is 4,096 characters in all. */
+/** The API server truncates long warnings once they total 4,096 characters. */
 const mostWarnings = 16;
 
 function bounded(warnings: readonly string[]): string[] {

@@ -1,11 +1,11 @@
-// The admission webhook: answers the API server's reviews over TLS. Kubernetes has no way of saying who asks that works in
-// every cluster, so where it is to ask is a secret that only the webhook configuration has (ca-bundle.ts). Whoever asks at
-// the plain path gets an answer about the object he sent and none about others, within a small share of the process.
+// The admission webhook, which serves the API server's reviews over TLS. No way of authenticating the caller works in
+// every cluster, so the path contains a secret that only the webhook configuration has (ca-bundle.ts). A caller on the
+// plain path learns only about the object it sent, and gets a small share of the process's resources.
 //
 //   connection ─▶ body of at most 3.25 MiB, 16 MiB of all ─▶ review? ─▶ judge ─▶ answer
 //                        413, 503                              400       500: the API server goes on without us
 //
-// What an object is worth is judge.ts's. Called by the composition root.
+// Validation itself is in judge.ts. Called by the composition root.
 
 import { timingSafeEqual } from 'node:crypto';
 import type { Server } from 'node:https';
@@ -21,18 +21,18 @@ import { type AdmissionRequest, answerTo, readReview, type Verdict } from './rev
 
 export interface WebhookOptions {
   readonly address: { readonly host: string; readonly port: number };
-  /** Called at the start, daily, and when renew() says so. */
+  /** Called at startup, daily, and on renew(). */
   readonly certificate: () => KeyedCertificate;
-  /** `proven`: it is the API server that asks. */
+  /** `proven` is true if the caller is the API server. */
   readonly judge: (request: AdmissionRequest, proven: boolean) => Verdict;
-  /** What only the API server knows: it asks below `webhookPath` by this name. */
+  /** The secret path segment below `webhookPath`, known only to the API server. */
   readonly proof: () => string;
   readonly clock: Clock;
   readonly log: Log;
   readonly bounds?: WebhookBounds;
 }
 
-/** Bytes and connections, with the product's values. A review holds an object twice, and etcd takes 1.5 MiB of one. */
+/** Default limits on bytes and connections. A review holds an object twice, and etcd allows 1.5 MiB per object. */
 export const webhookBounds = {
   body: 3.25 * 1024 * 1024,
   bodies: 16 * 1024 * 1024,
@@ -43,15 +43,15 @@ export type WebhookBounds = typeof webhookBounds;
 export interface WebhookCounts {
   allowed: number;
   denied: number;
-  /** No review: 400, or a body that is too long. */
+  /** Requests that were not a review (400) or whose body was too large. */
   malformed: number;
-  /** Too much at a time. */
+  /** Requests rejected because of overload. */
   shed: number;
-  /** Let through, since its namespace, or all of them, had their share of the time. */
+  /** Admitted without validation, because the namespace's time budget or the global one was used up. */
   unjudged: number;
-  /** Faults of ours. */
+  /** Internal errors. */
   failed: number;
-  /** Milliseconds of judging, of all. */
+  /** Total validation time in milliseconds. */
   judgedMs: number;
 }
 
@@ -59,11 +59,11 @@ export interface Webhook extends AsyncDisposable {
   readonly port: number;
   readonly counts: Readonly<WebhookCounts>;
   readonly newcomers: Readonly<Newcomers>;
-  /** Takes up another certificate; connections go on. */
+  /** Reloads the certificate without closing connections. */
   renew(): void;
 }
 
-/** Where anybody may ask; the API server does one step below. */
+/** The unauthenticated path. The API server appends a secret segment. */
 export const webhookPath = '/validate';
 
 /** Resolves when it listens. */
@@ -75,7 +75,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
     logger: false,
     bodyLimit: bounds.body,
     forceCloseConnections: true,
-    // The API server keeps its connections for 90 s; whoever closes first makes the other one try again.
+    // The API server keeps idle connections for 90 s. Closing one first would force it to retry.
     keepAliveTimeout: 120_000,
     https: {
       cert: issued.certificate,
@@ -88,7 +88,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
     },
   });
   const newcomers = new Newcomers(server.server, bounds.connections);
-  // Broken handshakes are their makers' affair.
+  // A failed handshake is the client's problem, so it is only counted.
   server.server.on('tlsClientError', () => counts.malformed++);
   answerReviews(server, { ...options, bounds, counts, newcomers });
   const renew = (): void => {
@@ -118,15 +118,18 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
   };
 }
 
-/** A change of an object takes a millisecond or so; the largest that there can be some hundreds. */
+/** A typical review takes about a millisecond, and the largest possible one a few hundred. */
 const shares = {
   strangers: { burstMs: 1_000, share: 0.1, leastMs: 1 },
   namespace: { burstMs: 5_000, share: 0.25, leastMs: 1 },
-  /** Of all namespaces together: the rest of the core is for what proxies wait for. One of them never uses it up. */
+  /**
+   * The budget of all namespaces together, which no single one can exhaust. The rest of the core is reserved for work
+   * that proxies wait for.
+   */
   all: { burstMs: 6_000, share: 0.5, leastMs: 0 },
 } satisfies Record<string, TimeShare>;
 
-/** Bytes. A longer one takes its time merely to be read. */
+/** Bytes. Merely parsing a larger review takes noticeable time. */
 const shortReview = 64 * 1024;
 
 function unjudged(whose: string): Verdict {
@@ -151,7 +154,7 @@ function answerReviews(
     const of = proven ? 'proven' : 'strangers';
     // An API server keeps its connection however many others come.
     if (proven) newcomers.vouch(request.socket);
-    // Before the body is read. What does not say how long it is may become as long as is allowed.
+    // Reserve before reading the body. Without a declared length, assume the maximum.
     const bytes = Math.min(Number(request.headers['content-length'] ?? bounds.body) || 0, bounds.body);
     const most = proven ? bounds.bodies : bounds.bodies / 4;
     const late = proven ? bytes > shortReview && !all.mayAsk('') : !strangers.mayAsk('');
@@ -161,7 +164,7 @@ function answerReviews(
       return;
     }
     held[of] += bytes;
-    // However it ends, an answer that nobody waits for any more included.
+    // Release however the request ends, including when the caller disconnects.
     reply.raw.once('close', () => void (held[of] -= bytes));
   });
   server.setErrorHandler(async (error: { statusCode?: number }, _request, reply) => {
@@ -175,7 +178,7 @@ function answerReviews(
       .code(status)
       .send({ error: status < 500 ? 'the request is not an AdmissionReview' : 'internal error of the webhook' });
   });
-  // Read where its cost can be told; keys such as `__proto__` are fields like any other to us.
+  // Parse the body where the cost can be measured. Keys such as `__proto__` are ordinary fields here.
   server.removeContentTypeParser('application/json');
   server.addContentTypeParser(
     'application/json',
@@ -221,7 +224,7 @@ interface AnsweringCounts {
   readonly clock: Clock;
 }
 
-/** Null = it is no JSON. */
+/** Returns null for invalid JSON. */
 function parsed(body: unknown): unknown {
   try {
     return typeof body === 'string' ? (JSON.parse(body) as unknown) : null;
@@ -230,7 +233,7 @@ function parsed(body: unknown): unknown {
   }
 }
 
-/** Tells by its time how long the secret is, and no more. */
+/** The timing of this comparison reveals only the secret's length. */
 function sameText(text: string, secret: string): boolean {
   const [a, b] = [Buffer.from(text), Buffer.from(secret)];
   return secret !== '' && a.length === b.length && timingSafeEqual(a, b);

@@ -1,11 +1,11 @@
-// How much of an object is judged. Whoever applies one decides how deep it goes and how many values it has, and reading
-// costs in proportion; what is over these bounds is of no kind of ours, or is too much for one object. It goes level by
-// level without calling itself, so that no depth is too deep for it.
+// Limits on the size of an object under validation. Its author controls the depth and the number of values, and parsing
+// cost grows with both. Anything over these limits is not one of our kinds or is too large for one object. The walk is
+// breadth-first and iterative, so no depth can overflow the stack.
 
 const objectBounds = { levels: 256, values: 100_000 };
 export type ObjectBounds = typeof objectBounds;
 
-/** What of it is too much, as the end of a sentence; null = it can be judged. */
+/** Describes the exceeded limit as the end of a sentence; null if the object is within the limits. */
 export function sizeFault(object: unknown, { levels, values }: ObjectBounds = objectBounds): string | null {
   let level: unknown[] = [object];
   let seen = 1;

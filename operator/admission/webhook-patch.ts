@@ -1,5 +1,5 @@
-// What has to change in a ValidatingWebhookConfiguration so that the API server trusts the webhook, and asks where nobody
-// else does: `caBundle`, and the path, whose last step is a secret. The chart states neither. Pure; called by ca-bundle.ts.
+// Builds the ValidatingWebhookConfiguration patch that sets `caBundle`, so that the API server trusts the webhook, and
+// the path, whose last segment is a secret. The chart sets neither. Pure; called by ca-bundle.ts.
 
 import type { ApiObject } from '#operator/kubernetes/watch-lines.ts';
 import { webhookPath } from './server.ts';
@@ -11,13 +11,13 @@ export interface Operation {
 }
 
 export interface WebhookFacts {
-  /** PEM of what is to be trusted. */
+  /** The certificate to trust, as PEM. */
   readonly certificate: string;
-  /** What only the API server is to know. */
+  /** The secret path segment, known only to the API server. */
   readonly proof: string;
 }
 
-/** Null = it is as it should be, or there is nothing to tell. */
+/** Returns null if the object is up to date or there is nothing to set. */
 export function webhookPatch(object: ApiObject, { certificate, proof }: WebhookFacts): Operation[] | null {
   if (certificate === '') return null;
   const bundle = Buffer.from(certificate).toString('base64');
@@ -40,7 +40,7 @@ interface ClientConfig {
   readonly url?: unknown;
 }
 
-/** By a Service, or by a URL, which somebody wrote who has no Service. */
+/** The webhook is addressed by a Service or, in installations without one, by a URL. */
 function whereTo({ service, url }: ClientConfig, at: string, path: string): Operation[] {
   if (service !== undefined) {
     return service.path === path ? [] : [{ op: 'add', path: `${at}/service/path`, value: path }];
