@@ -158,10 +158,10 @@ function read(object: RawObject, content: Content, options: CompilerOptions): Kn
   return { content, parsed, claims: claimsOf(parsed, tenancy) };
 }
 
-/** Of an object that is another class's: not even its mistakes are ours to tell. */
+/** The result for an object of another class. Its errors are not ours to report. */
 const nobodys = { value: null, diagnostics: [] };
 
-/** Of other kinds nobody asks, and a set for each of ten thousand Services is memory for nothing. */
+/** Unused for other kinds, where a Set for each of ten thousand Services would waste memory. */
 const nothingStated: ReadonlySet<string> = new Set();
 
 function statedBy(spec: Content['spec']): ReadonlySet<string> {
@@ -170,7 +170,7 @@ function statedBy(spec: Content['spec']): ReadonlySet<string> {
 
 const none: Readonly<Record<string, string>> = {};
 
-/** Parts that did not change are the same as before, so that what was made of them can be found again. */
+/** Unchanged parts keep their identity, so that results cached for them are reused. */
 function contentOf(object: RawObject, before: Known | undefined): Content {
   const { kind, spec, labels, createdAt, imported, refusedEdit } = object;
   const annotations = annotationsOf[kind]?.(object.annotations) ?? none;
@@ -178,7 +178,7 @@ function contentOf(object: RawObject, before: Known | undefined): Content {
   return sharedValue(before?.content, refusedEdit === undefined ? content : { ...content, refusedEdit });
 }
 
-/** Kinds that say something by annotations, and which of them are read. */
+/** Kinds that are configured by annotations, and the annotations that are read. */
 const annotationsOf: Readonly<Record<string, (all: RawObject['annotations']) => RawObject['annotations']>> = {
   Ingress: readableAnnotations,
   IngressClass: (all) => all,
@@ -220,7 +220,7 @@ const findingsCell: CellKind<Output> = {
   compute: (key, reader) => ({ units: [], diagnostics: reader.get(objects, key)?.diagnostics ?? [] }),
 };
 
-/** Gathers what the cells give into two tables and tells what changed in them. */
+/** Collects the cells' outputs into two tables and reports what changed in them. */
 function createOutputs() {
   const units = new Map<string, CompiledUnit>();
   const diagnostics = new Map<string, readonly Diagnostic[]>();
