@@ -1,10 +1,10 @@
-// Who may import whom. One row per room; a room is the longest path prefix that has a row. What is not listed is
-// refused. `node:` packages are allowed unless a row says `nodeFree`. Tests may import anything.
+// Import rules, one row per room. A file's room is its longest path prefix that has a row. Unlisted imports are
+// refused. `node:` packages are allowed unless a row sets `nodeFree`. Tests may import anything.
 
 export interface Room {
-  /** Rooms of ours whose files may be imported, beside the room itself. */
+  /** Other rooms whose files this room may import. */
   readonly rooms: readonly string[];
-  /** npm packages; each library has one door. */
+  /** npm packages. Each library is imported through one place. */
   readonly packages?: readonly string[];
   /** Neither `node:` modules nor clocks, randomness or the process. */
   readonly pure?: boolean;
@@ -73,7 +73,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   // Texts with variables of a request, such as `$uri`.
   'proxy/variables': { rooms: ['proxy/exchange', 'proxy/pipeline/filter.ts', 'proxy/primitives'] },
-  // Of a filter: its own folder, the shared matcher, and contract types.
+  // A filter may import its own folder, the shared matcher and contract types.
   'proxy/filters': {
     rooms: [
       'proxy/cache',
@@ -279,7 +279,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   // The filter that it writes imports the package.
   'operator/commands/new-filter.ts': { rooms: ['operator/commands/terminal.ts'], packages: ['easegress'] },
-  // Who proxies and replicas are is asked of the API server.
+  // The API server verifies the identity of proxies and replicas.
   'operator/publish/identity': {
     rooms: ['operator/publish', 'operator/kubernetes', 'proxy/process', ...contract],
   },
@@ -324,7 +324,7 @@ export const rooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['zod'],
   },
-  // Where the two halves meet in one process.
+  // Connects the operator and the proxy when they run in one process.
   'operator/startup/local-source.ts': { rooms: ['operator/publish', 'proxy/process', 'proxy/sources'] },
   // The only file that imports both mains.
   'operator/cli.ts': { rooms: ['operator', 'proxy'] },
