@@ -2,12 +2,12 @@ import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { secondTries } from './test/support/second-tries.ts';
 
-// Tests that wait for sockets, processes or a cluster are tried again in CI, where one late packet among thousands of them
-// would refuse a change; what needed it is named at the end of the run. By hand, and for mutants, red is red.
+// In CI, tests that wait for sockets, processes or a cluster are retried, so that one late packet among thousands does
+// not block a change. Retried tests are listed at the end of the run. Local runs and mutants never retry.
 const retry = process.env['CI'] === 'true' ? 1 : 0;
 
-// What a test waits for is an event or a state; a limit of time only ends what hangs. So each is far beyond what a busy machine
-// needs: one that strikes on such a day says nothing about the code.
+// Tests wait for events or states, and timeouts only end hangs. Each timeout is therefore far above what a busy machine
+// needs, since a timeout caused by load says nothing about the code.
 const patience = { testTimeout: 60_000, hookTimeout: 60_000, expect: { poll: { timeout: 30_000 } } };
 const longPatience = { ...patience, testTimeout: 120_000, hookTimeout: 120_000 };
 
@@ -83,7 +83,7 @@ export default defineConfig({
           globalSetup: ['test/cluster/global-setup.ts'],
           include: ['test/cluster/**/*.test.ts'],
           ...longPatience,
-          // Some of them take the cluster apart.
+          // Some of these tests disrupt the cluster.
           maxWorkers: 1,
           fileParallelism: false,
           sequence: { groupOrder: 3 },
