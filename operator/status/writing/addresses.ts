@@ -23,7 +23,7 @@ export function isAddress(text: string): boolean {
 
 /**
  * A Service's external addresses, chosen as other Ingress controllers do. LoadBalancer: its assigned and external
- * addresses. NodePort: its external addresses, else its cluster IP. Otherwise: its cluster IP or external name.
+ * addresses. ExternalName: that name. Any other type: its external addresses, else its cluster IP.
  */
 export function serviceAddresses(service: Mapping): readonly PublishedAddress[] {
   const spec = mappingOf(service['spec']);
