@@ -9,7 +9,7 @@ import { Http2Pool } from './http2-pool.ts';
 import type { IdleBudget } from './idle.ts';
 import { type ConnectionWaiter, EndpointPool, type OriginConnection, type Pool } from './pool.ts';
 
-/** How long an origin counts as one that does not speak HTTP/2. */
+/** How long to remember that an origin does not support HTTP/2. */
 const askAgainMs = 5 * 60_000;
 
 export class AutoPool implements Pool {
@@ -78,7 +78,7 @@ export class AutoPool implements Pool {
   }
 }
 
-/** A call that waits for HTTP/2 and goes on to HTTP/1.1 when there is none. */
+/** A call that waits for HTTP/2 and falls back to HTTP/1.1. */
 class Attempt implements ConnectionWaiter {
   giveUp: () => void = () => {};
   private readonly pool: AutoPool;

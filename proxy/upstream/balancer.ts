@@ -5,7 +5,7 @@ import type { RelayedClient, UpstreamRequest } from './upstream.ts';
 
 /** What a balancer may know of a target. */
 export interface BalancerTarget {
-  /** -1 = none stated. */
+  /** -1 = not set. */
   readonly weight: number;
   /** Requests of this thread in progress, if they are counted. */
   readonly load?: { readonly active: number } | null;
@@ -57,7 +57,7 @@ function createRoundRobin<T extends BalancerTarget>(targets: readonly T[], optio
   return new RoundRobin(targets, options.position);
 }
 
-/** A class, because there are as many as upstreams. */
+/** A class to save memory, because every upstream has one. */
 class RoundRobin<T extends BalancerTarget> implements Balancer<T> {
   position: number;
   private readonly targets: readonly T[];
@@ -85,7 +85,7 @@ function createRandom<T extends BalancerTarget>(targets: readonly T[], options: 
 
 function createWeightedRandom<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
   const total = targets.reduce((sum, target) => sum + Math.max(0, target.weight), 0);
-  // Easegress panics here; equal shares are what a spec without weights can only mean.
+  // Easegress panics here. A spec without weights can only mean equal shares.
   if (total === 0) return createRandom(targets, options);
   // Upper bound of each target's share; targets of weight 0 get an empty share.
   const bounds: number[] = [];

@@ -26,27 +26,27 @@ export interface CallOwner {
   now(): number;
   /** Null = no time-out. */
   readonly deadlines: DeadlineQueue | null;
-  /** How far answers have come is looked at so often; null = they may stand still for ever. */
+  /** Schedules progress checks of responses; null = no idle timeout. */
   readonly stalls: DeadlineQueue | null;
   /** `stalls` also applies to tunnels and gRPC streams. */
   readonly limitsStreams: boolean;
   readonly selector: Selector | null;
   /** Null = its endpoints are never withdrawn. */
   readonly awaited: AwaitedCalls | null;
-  /** An answer's body stood still. */
+  /** Called when a response body has stalled. */
   stalled(): void;
-  /** A target that has an endpoint beside these; null when there is none. */
+  /** A target with an endpoint other than these; null if there is none. */
   another(request: UpstreamRequest, callbacks: UpstreamCallbacks, refused: ReadonlySet<string>): Target | null;
   readonly silent: SilentEndpoints;
   /** A connection attempt to the endpoint timed out. */
   timedOut(endpoint: string, now: number): void;
-  /** Called once for every call, when nothing of it is left. */
+  /** Called once per call, after it has released everything. */
   left(call: Call): void;
 }
 
 /** Addresses that a call tries to connect to. */
 const maxConnects = 4;
-/** An answer that has not moved when it was looked at so many times has stalled. */
+/** A response has stalled after this many checks without progress. */
 export const looksUntilStalled = 4;
 
 export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, Deadline, AwaitingCall {
@@ -83,7 +83,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private sends = 0;
   private headSeen = false;
   private over = false;
-  /** How far the answer was when it was looked at last, and how often it was there already. */
+  /** The response's progress at the last check, and the number of checks without progress. */
   private seen = 0;
   private looks = 0;
 
@@ -155,7 +155,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     else this.connect();
   }
 
-  /** To the next address of the target, else to another target: that a Pod has ended, the endpoints tell too late. */
+  /** Tries the target's next address, then another target. Endpoint updates lag behind Pod termination. */
   private turn(refused: ReadonlySet<string>, now: number): boolean {
     const next = this.target.next(this.tried, now);
     if (next !== -1) {
@@ -348,8 +348,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   /**
-   * Streams of gRPC may say nothing for hours; whether the other side lives is for its pings to find out. The origin has
-   * to agree that it is one: what a client says of its request frees no answer from its limits.
+   * A gRPC stream may be silent for hours and relies on pings for liveness. The origin's response must be gRPC too, so
+   * that a client cannot lift the response limits merely by labelling its request.
    */
   private isCall({ headers }: ResponseHead): boolean {
     return this.request.body !== null && isGrpc(this.request.headers) && isGrpc(headers);

@@ -20,7 +20,7 @@ import type { Deadline, DeadlineQueue } from './deadlines.ts';
 
 export const connectTimeoutMs = 10_000;
 const tcpKeepAliveMs = 60_000;
-/** What an origin says that knows nothing of what is offered (RFC 7301 3.2). */
+/** The alert from an origin that supports none of the offered protocols (RFC 7301 3.2). */
 const noApplicationProtocol = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
 export const notAgreed = 'the upstream server does not offer HTTP/2';
 const onlyHttp2 = 'the upstream server does not offer HTTP/1.1';
@@ -30,15 +30,14 @@ const offers: Readonly<Record<UpstreamProtocol, string[]>> = {
   auto: ['h2', 'http/1.1'],
 };
 
-/** One endpoint under one policy: whoever holds it holds its session, which is taken up nowhere else. */
+/** One endpoint under one TLS policy. It owns its session, which is never resumed for another target. */
 export class TlsTarget {
   readonly context: SecureContext;
   /** Name for SNI and for the certificate; `` = the address itself is checked and no SNI is sent. */
   readonly servername: string;
   readonly verify: boolean;
   /**
-   * Of a connection whose certificate was found good, and only then: with a session that is taken up Node does not
-   * look at the name again.
+   * Saved only after the certificate was verified, because Node does not check the name again on resumption.
    */
   session: Buffer | null = null;
   readonly keep = (session: Buffer): void => {
@@ -56,11 +55,11 @@ export interface ConnectTarget {
   readonly address: string;
   readonly port: number;
   readonly tls: TlsTarget | null;
-  /** What is spoken, and over TLS agreed on by ALPN. `auto`: HTTP/2, while HTTP/1.1 is offered as well. */
+  /** The protocol, negotiated by ALPN over TLS. `auto` prefers HTTP/2 and also offers HTTP/1.1. */
   readonly protocol: UpstreamProtocol;
   /** See ConnectPolicy. */
   readonly outside?: boolean;
-  /** Sent before anything else, TLS included: for whom the connection is. */
+  /** The PROXY header, sent before anything else, including the TLS handshake. */
   readonly relay?: Buffer;
 }
 
@@ -89,7 +88,7 @@ export function tlsContext(settings: UpstreamContent['tls']): SecureContext {
   });
 }
 
-/** A context takes any text as authorities and then trusts nobody, which nobody would be told. */
+/** A secure context accepts any text as CAs and then silently trusts nothing. */
 function checkAuthorities(ca: string): void {
   const fault = ca === '' ? null : authorityFault(ca);
   if (fault !== null) throw new Error(`\`mtls.rootCertBase64\` ${fault}; use the certificate of the CA in PEM format`);
@@ -146,7 +145,7 @@ class ConnectAttempt implements Deadline {
     this.callbacks = callbacks;
     this.onread = onread;
     const { tls, relay } = target;
-    // What goes before TLS goes through a socket of its own.
+    // Bytes sent before the TLS handshake need a separate TCP socket.
     if (tls === null) this.socket = openTcp(target, onread);
     else this.socket = relay === undefined ? openTls(target, tls, onread) : openTcp(target, null);
     this.socket.on('connect', this.onConnect);
@@ -210,7 +209,7 @@ class ConnectAttempt implements Deadline {
       this.fail(new ProxyError('UpstreamProtocol', text, { retry: 'unsent', cause: error }));
       return;
     }
-    // Ours is the lack of descriptors, ports or memory: no other address would help.
+    // Running out of descriptors, ports or memory is a local failure, so another address would not help.
     const own = ownLack.has(error.code ?? '');
     const code = this.tcpDone ? 'TlsFailed' : own ? 'PoolExhausted' : 'ConnectFailed';
     this.fail(new ProxyError(code, error.code ?? error.message, { retry: 'unsent', cause: error }));
@@ -229,7 +228,7 @@ class ConnectAttempt implements Deadline {
   }
 }
 
-/** TLS 1.3 gives sessions later, and several; that of TLS 1.2 is there with the end of the handshake. */
+/** TLS 1.3 delivers several sessions after the handshake. A TLS 1.2 session is available when it ends. */
 function keepSession(target: TlsTarget, socket: TLSSocket): void {
   if (socket.getProtocol() === 'TLSv1.3') socket.on('session', target.keep);
   else target.session = socket.getSession() ?? null;

@@ -1,7 +1,6 @@
-// Deadlines that all have the same distance: response time-outs of one upstream, connect time-outs, idle connections.
-// Because the distance is one, the queue is in order by itself; adding and removing are O(1) and one timer serves
-// all of them. The timer is never cancelled for an entry that leaves early: it finds nothing due and arms again.
-// Not for deadlines of different lengths: use one queue per length.
+// A queue of timeouts with the same duration, such as one upstream's response timeouts, connect timeouts or idle
+// timeouts. Insertion order is expiry order, so adding and removing are O(1) and one timer serves all entries. Removing
+// an entry never cancels the timer, which finds nothing due and rearms. Use one queue per duration.
 
 /** Something with a deadline. The fields belong to the queue; an entry is in at most one queue at a time. */
 export interface Deadline {

@@ -1,7 +1,6 @@
-// Connections to one endpoint that speaks HTTP/2, in cleartext or over TLS. Each takes as many requests at a time as the
-// origin allows; another is opened when all are full, so that the pool grows by streams in use. The oldest with room is
-// taken first, so that superfluous ones become idle and age. A connection that has been told GOAWAY leaves the pool and
-// ends with its last stream.
+// HTTP/2 connections to one endpoint, in cleartext or over TLS. Each carries as many concurrent streams as the origin
+// allows, and another is opened when all are full. The oldest with capacity is used first, so that surplus connections
+// go idle and expire. A connection that receives GOAWAY leaves the pool and closes after its last stream.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { Http2ClientConnection, type Http2ClientOwner } from '#proxy/http2/client.ts';

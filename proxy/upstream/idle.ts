@@ -1,19 +1,19 @@
-// How many idle connections are kept: per upstream, as its unit says, and of all upstreams of a data thread together,
-// because ten thousand Services that were asked once would keep ten thousand connections. Over what the thread keeps
-// freely, connections that have rested for a second make room, of the upstream that was used longest ago first: work
-// under way never waits for a connection that was closed for others. Over the hard bound they go at any age.
+// Limits idle connections per upstream, as its unit configures, and per data thread. Otherwise ten thousand Services
+// used once would keep ten thousand connections. Above the thread's soft limit, connections idle for a second are
+// closed, least recently used upstream first, so active traffic never loses its connections to others. Above the hard
+// limit they are closed at any age.
 
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
 
-/** Kept however long they rest. A connection takes some 8 KB. */
+/** The soft limit, below which nothing is evicted. A connection takes about 8 KB. */
 export const freelyKept = 1024;
-/** What a single upstream may have by default. */
+/** The hard limit, equal to a single upstream's default. */
 export const mostKept = 10_240;
 const restMs = 1000;
-/** For each that comes. Two, so that what has gathered goes down. */
+/** Evictions per newly idle connection. Two, so that a surplus shrinks. */
 const mostClosed = 2;
 
-/** A connection that rests. The fields belong to its budget. */
+/** An idle connection. The fields belong to its budget. */
 export interface IdleEntry extends Deadline {
   older: IdleEntry | null;
   newer: IdleEntry | null;
@@ -24,7 +24,7 @@ export interface IdleBounds {
   readonly most: number;
 }
 
-/** Told of every connection that begins to be idle, +1, or is not any more, -1. */
+/** Called with +1 when a connection becomes idle and with -1 when it stops being idle. */
 export type IdleCount = (change: 1 | -1) => void;
 
 /** Idle connections of one data thread. */
@@ -32,7 +32,7 @@ export class IdleConnections {
   total = 0;
   private readonly counted: IdleCount;
   private readonly bounds: IdleBounds;
-  /** The upstream that was used longest ago; those that have none idle are not in the list. */
+  /** The least recently used upstream. Those without idle connections are not in the list. */
   private first: IdleBudget | null = null;
   private last: IdleBudget | null = null;
 
@@ -87,9 +87,9 @@ export class IdleBudget {
   /** In order of age. */
   private first: IdleEntry | null = null;
   private last: IdleEntry | null = null;
-  /** When each has rested for too long; shared by all upstreams of a thread. */
+  /** Idle timeouts, shared by all upstreams of a thread. */
   private readonly queue: DeadlineQueue;
-  /** The list's. */
+  /** Links in the thread's list of upstreams. */
   previous: IdleBudget | null = null;
   next: IdleBudget | null = null;
   private readonly ofThread: IdleConnections | null;
@@ -101,7 +101,7 @@ export class IdleBudget {
     this.ofThread = ofThread;
   }
 
-  /** The one that has rested longest. One whose time is over is about to leave. */
+  /** The connection that has been idle longest. An expired one is about to be removed. */
   get oldest(): IdleEntry | null {
     let entry = this.first;
     while (entry !== null && entry.due === 0) entry = entry.newer;
@@ -112,7 +112,7 @@ export class IdleBudget {
     return this.queue.now();
   }
 
-  /** The oldest of all pools makes room. */
+  /** At the limit, evicts the oldest connection of all pools. */
   add(entry: IdleEntry): void {
     this.total++;
     this.queue.add(entry);

@@ -1,6 +1,6 @@
-// What connections to origins keep in memory, for the thread's budget: requests that an origin does not take, answers
-// that nobody takes yet, beginnings of heads. Pools say when a connection is there and when it has gone; the sum is made
-// by the clock that connections share, so that a request pays nothing for it.
+// Counts the memory of origin connections towards the thread's budget: unsent request data, unread responses and
+// partial heads. Pools register and unregister their connections. The connections' shared timer computes the sum, so it
+// costs nothing per request.
 
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/http/clock.ts';

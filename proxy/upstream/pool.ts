@@ -19,7 +19,7 @@ import type { RelayedClient } from './upstream.ts';
 
 export const idleTimeoutMs = 90_000;
 
-/** A connection that a call may send its request on, whatever it speaks. */
+/** A connection of any protocol on which a call can send its request. */
 export interface OriginConnection {
   send(request: OutgoingRequest, body: Body | null, to: Destination, observer: ExchangeObserver): OriginExchange;
 }
@@ -27,10 +27,10 @@ export interface OriginConnection {
 export interface OriginExchange {
   /** Bytes of both bodies so far. */
   readonly progress: number;
-  /** The answer's next bytes are the origin's to send: nobody on our side holds them up. */
+  /** True while waiting for the origin to send more of the response, with no back-pressure from our side. */
   readonly awaited: boolean;
   cancel(cause: ProxyError | null): void;
-  /** Ends it, and tells the receiver of the answer's body. */
+  /** Aborts the exchange and notifies the receiver of the response body. */
   breakOff(cause: ProxyError): void;
 }
 
@@ -47,13 +47,13 @@ export interface Pool {
   readonly idleCount: number;
   /** It has connections for requests that ask for an upgrade: HTTP/2 has none (RFC 9113 8.6). */
   readonly upgrades: boolean;
-  /** Where the endpoint is told for whom a connection is: those of one client. */
+  /** With the PROXY protocol: the pool of one client's connections. */
   of?(client: RelayedClient | null): Pool;
   /** Connections to the same endpoint that are shared with nobody; of HTTP/1.1, where there is a choice. */
   apart(): Pool;
   /** A connection that takes a request, or null. `upgrade`: that asks for one. */
   take(upgrade: boolean): OriginConnection | null;
-  /** Has one opened for `waiter`; the returned function gives up. */
+  /** Opens a connection for `waiter`. The returned function cancels the attempt. */
   connect(waiter: ConnectionWaiter, upgrade: boolean): () => void;
   /** Another upstream, and its limits, owns the pool from here on. */
   move(kit: ConnectKit, budget: IdleBudget): void;
@@ -91,7 +91,7 @@ export class EndpointPool implements Pool {
     return new EndpointPool(this.target, this.kit, this.budget);
   }
 
-  /** A connection that waits for work, or null. */
+  /** An idle connection, or null. */
   take(): ClientConnection | null {
     const latest = this.idle.at(-1);
     if (latest === undefined) return null;
@@ -106,7 +106,7 @@ export class EndpointPool implements Pool {
     return null;
   }
 
-  /** Opens a connection for `waiter`; the returned function gives up. */
+  /** Opens a connection for `waiter`. The returned function cancels the attempt. */
   connect(waiter: ConnectionWaiter): () => void {
     const pooled = new PooledConnection(this);
     const { connection } = pooled;

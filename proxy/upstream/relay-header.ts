@@ -1,5 +1,5 @@
-// The PROXY header that an origin gets in front of everything else on a connection, when its pool says so (haproxy.org,
-// proxy-protocol.txt, versions 1 and 2): for whom the gateway relays. The reading half is the listeners'.
+// Builds the PROXY header that identifies the client at the start of an origin connection, if the pool enables it
+// (haproxy.org, proxy-protocol.txt, versions 1 and 2). The parser is in proxy/listeners.
 
 import { addressBytes, ipVersion } from '#proxy/primitives/ip.ts';
 import type { RelayedClient } from './upstream.ts';
@@ -11,7 +11,7 @@ const version2 = 0x20;
 const command = { local: 0, proxy: 1 } as const;
 const family = { unspecified: 0x00, tcp4: 0x11, tcp6: 0x21 } as const;
 
-/** null = the gateway speaks for itself. */
+/** `client` is null for the gateway's own requests. */
 export function relayHeader(version: RelayVersion, client: RelayedClient | null): Buffer {
   const known = client !== null && ipVersion(client.address) !== 0 && ipVersion(client.localAddress) !== 0;
   if (version === 'v1') return Buffer.from(known ? line(client) : 'PROXY UNKNOWN\r\n', 'latin1');

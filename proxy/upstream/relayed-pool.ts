@@ -1,6 +1,5 @@
-// Connections to one endpoint that is told by a PROXY header for whom each of them is. What the header says holds for
-// the whole connection, so that one never serves two clients: every client has a pool of its own here, for as long as
-// it has connections.
+// Connections to one endpoint that uses the PROXY protocol. The header applies to the whole connection, so clients
+// cannot share one. Each client has its own pool for as long as it has connections.
 
 import type { ConnectKit, ConnectTarget } from './connect.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';
@@ -9,7 +8,7 @@ import { type ConnectionWaiter, endpointOf, type OriginConnection, type Pool } f
 import { relayHeader, type RelayVersion } from './relay-header.ts';
 import type { RelayedClient } from './upstream.ts';
 
-/** Clients whose connections are gone are looked for when there are so many, and then twice as many as are left. */
+/** Clients without connections are swept at this count, and afterwards at twice the number that remained. */
 const firstSweep = 64;
 
 export class RelayedPool implements Pool {
@@ -102,7 +101,7 @@ export class RelayedPool implements Pool {
   }
 }
 
-/** A pool that knows whether anything of it is left. */
+/** A pool that tracks whether it is still in use. */
 class ClientPool implements Pool {
   readonly endpoint: string;
   private readonly pool: Pool;

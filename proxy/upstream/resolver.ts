@@ -1,6 +1,6 @@
-// Names of static servers → addresses, in the main thread, so that no data thread ever waits for DNS and all threads
-// agree. A name is looked up when it comes into use and every ten seconds from then on; what was found last stays
-// good while DNS fails. Changes are told, repetitions are not.
+// Resolves the names of static servers in the main thread, so that data threads never wait for DNS and all agree. A
+// name is looked up on first use and then every ten seconds. The last result stays valid while DNS fails. Only changes
+// are reported.
 
 import { isIP } from 'node:net';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
@@ -11,9 +11,9 @@ export interface ResolverOptions {
   /** All addresses of a name, in the system's order of preference; rejects when it does not resolve. */
   readonly lookup: (name: string) => Promise<readonly string[]>;
   readonly timer: (ms: number, fn: () => void) => () => void;
-  /** Told the names whose addresses changed, after the first look-up too. */
+  /** Called with the names whose addresses changed, including after the first lookup. */
   readonly changed: (names: Addresses) => void;
-  /** Told once when a name stops to resolve, or never did; and, with null, when it resolves again. */
+  /** Called once when a name fails to resolve, and with null when it resolves again. */
   readonly failing?: (name: string, reason: string | null) => void;
   readonly intervalMs?: number;
   readonly concurrency?: number;
@@ -115,7 +115,7 @@ class NameResolver implements Resolver {
     try {
       found = await this.options.lookup(name);
     } catch (error) {
-      // Not resolving is an answer, not a fault of ours: the last good addresses stay.
+      // A failed lookup is not an internal error. The last good addresses stay in use.
       reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     }
     this.running--;

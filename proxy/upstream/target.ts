@@ -19,9 +19,9 @@ export class Target implements Destination, BalancerTarget {
   readonly maxBody: number;
   readonly headLimits: ParserLimits;
   readonly pathPrefix: string;
-  /** What Host says; null = what the client said. */
+  /** The Host header to send; null = the client's. */
   readonly host: string | null;
-  /** What Host says when the client said nothing. */
+  /** The Host header to send if the client sent none. */
   readonly ownHost: string;
   readonly pools: readonly Pool[];
   /** Requests that ask for an upgrade may go there. */
@@ -42,7 +42,7 @@ export class Target implements Destination, BalancerTarget {
     this.pathPrefix = server.path;
     const own = hostOf(server);
     const [pool] = pools;
-    // Mostly the same text, of which one is enough.
+    // The two strings are usually equal, so keep one copy.
     this.ownHost = own === pool?.endpoint ? pool.endpoint : own;
     this.host = chooseHost(server, content.setUpstreamHost, this.ownHost);
     this.pools = pools;

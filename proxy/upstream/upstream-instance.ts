@@ -56,7 +56,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly content: UpstreamContent;
   private readonly kit: UpstreamKit;
   private readonly budget: IdleBudget;
-  /** Few have many; a table for each of ten thousand upstreams would be larger than what is in it. */
+  /** An array, because most upstreams have few pools. Ten thousand Maps would be larger than their contents. */
   private pools: readonly KeyedPool[] = [];
   private secureContext: SecureContext | null = null;
   /** Null until a name is resolved. */
@@ -278,7 +278,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (now !== null) this.awaited?.endpointsChanged({ before, now, targets }, queues.withdrawals);
   }
 
-  /** Takes over what stays of the version before, which is disposed afterwards. To be called when this one goes live. */
+  /** Takes over reusable state from the previous version, which is then disposed. Call when this one goes live. */
   inherit(previous: UpstreamInstance): void {
     for (const { host } of this.content.servers) {
       const addresses = previous.resolved?.get(host);
@@ -369,7 +369,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       targets.push(new Target(server, this.content, [poolOf(server, server.host)]));
     }
     for (const [key, { pool }] of former) if (!used.has(key)) pool.drain();
-    // Copies have no room to grow.
+    // A copied array has no spare capacity.
     this.pools = Array.from(used.values());
     // Behind a single name, such as a headless Service, sessions and hashes have to tell the addresses apart.
     const splits = this.selector !== null && this.content.servers.length === 1 && this.content.endpoints === null;
@@ -390,7 +390,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   ): Pool {
     const servername = this.content.tls.serverName ?? (isIP(server.host) === 0 ? server.host : '');
     const protocol = spoken(this.content.protocol ?? server.protocol ?? 'http1', server.scheme);
-    // Joined, because a text that is put together by a template stays in pieces until somebody reads it.
+    // Use join(), because V8 keeps the result of a template literal as a rope until it is read.
     const parts = [server.scheme, protocol, address, server.port, server.scheme === 'https' ? servername : ''];
     const { outside = false } = server;
     if (outside) parts.push('outside');
@@ -433,7 +433,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 }
 
 interface KeyedPool {
-  /** All that tells connections of one pool from those of another. */
+  /** Everything that distinguishes this pool's connections from another's. */
   readonly key: string;
   readonly pool: Pool;
 }
@@ -442,7 +442,7 @@ function byKey(pools: readonly KeyedPool[]): Map<string, KeyedPool> {
   return new Map(pools.map((keyed) => [keyed.key, keyed]));
 }
 
-/** In cleartext nothing can be agreed on before something is sent. */
+/** Cleartext has no protocol negotiation before the first request. */
 function spoken(protocol: UpstreamProtocol, scheme: Server['scheme']): UpstreamProtocol {
   return protocol === 'auto' && scheme === 'http' ? 'http1' : protocol;
 }

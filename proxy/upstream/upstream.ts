@@ -1,6 +1,6 @@
-// The interface of an upstream: a named group of endpoints that takes one request and gives one answer. Balancing,
-// pools of connections, a retry on a dead keep-alive connection and time-outs are inside; a second attempt that the
-// pipeline's policies want is a second send().
+// An upstream is a named group of endpoints that takes one request and returns one response. It handles balancing,
+// connection pools, timeouts and a retry on a dead keep-alive connection. A retry by the pipeline's policies is a
+// second send().
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { Body, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
@@ -10,13 +10,13 @@ import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 
 export interface UpstreamRequest extends RequestHead {
   body: Body | null;
-  /** Present when the request asks for an upgrade; started by the upstream when the answer is 101. */
+  /** Present when the request asks for an upgrade. The upstream starts it on a 101 response. */
   tunnel: Body | null;
-  /** now() when the time of a gRPC call is over: the origin is told what is left of it. Absent = none. */
+  /** A gRPC call's deadline on the now() clock; the origin receives the remaining time. Absent = none. */
   deadline?: number | undefined;
 }
 
-/** For whom a connection is, and where the gateway took theirs. */
+/** The client's address, and the gateway address that it connected to. */
 export interface RelayedClient {
   readonly address: string;
   /** 0 = unknown. */
@@ -46,15 +46,15 @@ export interface UpstreamCallbacks {
   readonly link?: ClientLink | null;
   /** For whom the call is; read only where the origin is told, or chosen by it. */
   readonly client?: RelayedClient | undefined;
-  /** Where it counts what is kept of an answer until it is taken. */
+  /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /** Interim answers, but 100 which the client role consumes and 101 which is final. */
+  /** Interim responses, except 100, which the HTTP client consumes, and 101, which is final. */
   inform(status: number, headers: HeaderList): void;
-  /** The final head. `body` is null when the answer has none; its owner is whoever gets it here. */
+  /** The final head. `body` is null if the response has none; otherwise the receiver owns it. */
   head(head: ResponseHead, body: Body | null): void;
   /** An attempt has failed, and there will be another one, which inform(), head() and error() then tell of. */
   repeated?(attempt: FailedAttempt): void;
-  /** Instead of head(); afterwards nothing is called any more. A failure after head() is told by the body. */
+  /** Called instead of head(), as the last callback. A failure after head() is reported through the body. */
   error(cause: ProxyError): void;
 }
 
