@@ -1,6 +1,5 @@
-// The pages of a process. Health and metrics on one listener, which a cluster reaches; everything under /debug on a
-// second one that binds loopback only. Rooms register what they want to show; whoever registers a page hands over a
-// value that is already redacted, because only they have the schema.
+// The admin endpoints of a process. Health and metrics are on a listener that the cluster can reach; /debug is on a
+// second one, bound to loopback. A module that registers a page must redact its value, because only it has the schema.
 //
 // The first listener is plain node:http: fastify costs 20 MB of memory, which a sidecar without debug pages saves.
 
@@ -29,7 +28,7 @@ export interface Admin extends AsyncDisposable {
   readonly debugPort: number;
   /** Shows `page()`, or what it promises, as JSON under /debug/<name>. */
   debug(name: string, page: DebugPage): void;
-  /** The same for a POST, which may do something. */
+  /** Like debug(), but for a POST, which may have side effects. */
   action(name: string, page: DebugPage): void;
 }
 
@@ -100,7 +99,7 @@ async function openPages(options: AdminOptions, faults: PageFaults): Promise<Ser
   return server;
 }
 
-/** Descriptors that the pages may take from traffic, on each listener. */
+/** Limits, per listener, the file descriptors that admin requests can take from traffic. */
 const maxConnections = 256;
 /** Milliseconds. */
 const timeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
@@ -156,11 +155,11 @@ async function openDebug(
   metrics: Metrics,
   { pages, actions, faults }: DebugPages,
 ): Promise<AsyncDisposable & { readonly port: number }> {
-  // By default: in the bundle a package of CommonJS has no other export.
+  // Use the default export: a bundled CommonJS package has no other.
   const { default: fastify } = await import('fastify');
   const server = fastify({ logger: false, forceCloseConnections: true, http: timeouts });
   bound(server.server, 'debug', metrics);
-  // A page in a browser on the same machine must neither read this, by a name that resolves here, nor send anything.
+  // A web page on this machine must not read these pages through DNS rebinding, or send requests to them.
   server.addHook('onRequest', async (request, reply) => {
     const { origin, 'sec-fetch-site': site } = request.headers;
     if (!loopbackHosts.has(request.hostname) || origin !== undefined || site === 'cross-site' || site === 'same-site') {

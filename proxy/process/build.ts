@@ -1,5 +1,5 @@
-// What this build calls itself, in the hello of the push protocol and in logs. One place, so that a release changes
-// package.json alone.
+// The build's identity in the push protocol's hello and in logs. Defined once, so that a release changes only
+// package.json.
 
 import packageJson from '../../package.json' with { type: 'json' };
 

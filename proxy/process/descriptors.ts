@@ -1,6 +1,6 @@
-// File descriptors of the process: how many of them clients may take, and a word when they run out. The system then
-// closes new connections without a word to the listener, so nobody else would tell; what is open goes on being served.
-// Linux only, where /proc shows both figures.
+// Decides how many file descriptors clients may use, and warns when they run out. New connections are then closed
+// without notifying the listener, so nothing else would report it; open connections are still served. Linux only, where
+// /proc shows usage and limit.
 
 import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -11,7 +11,7 @@ export interface DescriptorUse {
   readonly limit: number;
 }
 
-/** Connections of clients, and how many there may be; 0 = any number. */
+/** Client connections and their limit; 0 = unlimited. */
 export interface ClientUse {
   readonly open: number;
   readonly max: number;
@@ -27,7 +27,7 @@ export interface DescriptorWatchOptions {
 
 const everyMs = 5_000;
 
-/** Warns once when nine in ten are used or clients have all that are theirs, and says when it is over. */
+/** Warns once when 90% are in use or clients reach their limit, and logs the recovery. */
 export function watchDescriptors({ log, use = ownUse, ...options }: DescriptorWatchOptions): Disposable {
   const { clients = { open: 0, max: 0 } } = options;
   let scarce = false;
@@ -52,17 +52,17 @@ export function watchDescriptors({ log, use = ownUse, ...options }: DescriptorWa
 }
 
 /**
- * What the process needs for itself, and each of its data threads: 45 and 5 were seen with one port and somebody who asks
- * for pages.
+ * Descriptors reserved for the process and for each data thread. Measured: 45 and 5, with one port and one admin
+ * client.
  */
 const ownDescriptors = 80;
 const perThread = 6;
 const fewestClients = 16;
-/** Kept connections share those to origins: so many at once are asked for by far more clients. */
+/** Keep-alive clients share origin connections, so this many serve far more clients. */
 const mostForOrigins = 4096;
 const fewDescriptors = 4096;
 
-/** How many connections clients may have: half, or all but those that are kept for origins; 0 = any number. */
+/** The client connection limit: half of the descriptors, or all except the origins' reserve; 0 = unlimited. */
 export function clientsFor(descriptors: number, threads: number, log: Log): number {
   if (!Number.isFinite(descriptors)) return 0;
   const shared = descriptors - ownDescriptors - perThread * threads;

@@ -1,5 +1,5 @@
-// What Node would print by itself and in its own form: its warnings, and the fault of ours that ends the process. In a
-// log of JSON they are lines like all others, so that whoever collects it can read each of them.
+// Sends Node's warnings and fatal uncaught errors to the logger. Node would print them in its own format, which a
+// collector of JSON logs cannot parse.
 
 import type { Log } from './log.ts';
 

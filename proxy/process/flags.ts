@@ -1,6 +1,6 @@
-// Flags and environment of a command, from one zod schema: `dataDir` is --data-dir and EASEGRESS_DATA_DIR. A flag wins
-// over the environment. Values are text until the schema makes something of them; a flag without a value is `true`.
-// What a person typed wrong is a SettingsError with a line that says what would be right.
+// Reads a command's flags and environment from one zod schema: `dataDir` is --data-dir and EASEGRESS_DATA_DIR. A flag
+// overrides the environment. Values are strings until the schema parses them; a flag without a value is `true`. Invalid
+// input throws a SettingsError that says what is expected.
 
 import { z } from 'zod';
 import { nearest } from '#proxy/primitives/nearest.ts';
@@ -14,7 +14,7 @@ export function readSettings<S extends z.ZodObject>(
 ): z.infer<S> {
   const names = new Map(Object.keys(schema.shape).map((key) => [flagOf(key), key]));
   const values: Record<string, string> = {};
-  // Where each was stated, for who has to correct it.
+  // The flag or variable that set each value, for error messages.
   const stated: Record<string, string> = {};
   for (const [flag, key] of names) {
     const variable = `EASEGRESS_${flag.slice(2).toUpperCase().replaceAll('-', '_')}`;
@@ -67,7 +67,7 @@ function faultOf(
   return `${stated[String(key)] ?? flagOf(String(key))}: ${typed}${message}`;
 }
 
-/** What it is, and what it is when it is not stated: a default that is text, as a person would type it. */
+/** A setting's description and its default, written as a user would type it. */
 function descriptionOf(field: unknown): string {
   const text = (field as z.ZodType).description ?? '';
   const typed = field instanceof z.ZodPipe ? field.in : field;
@@ -80,7 +80,7 @@ export function flagOf(key: string): string {
   return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-/** What to say of a flag that is none of `known`: the one that was meant, be it misspelt or cut short. */
+/** The message for an unknown flag. Suggests the known flag that it misspells or abbreviates. */
 export function unknownFlag(flag: string, known: Iterable<string>): string {
   if (!flag.startsWith('-')) return `unexpected argument ${flag}`;
   const flags = [...known];

@@ -1,11 +1,11 @@
-// What the rooms log with: a constant message and fields. The logger of the main thread is one, a data thread's
-// sends each line to main. Access log lines do not come this way.
+// The logging interface: a constant message and fields. The main thread's logger implements it directly, and a data
+// thread's forwards each line to main. The access log does not use it.
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 export type LogFields = Readonly<Record<string, unknown>>;
 type LogLine = (fields: LogFields, message: string) => void;
 
-/** error = a person must act; warn = degraded and counted; info = life events; debug = per request. */
+/** error = a person must act; warn = degraded and counted; info = lifecycle events; debug = per request. */
 export interface Log {
   readonly error: LogLine;
   readonly warn: LogLine;

@@ -1,6 +1,6 @@
-// The log of a process: one line per event on standard error, a constant message with fields. JSON by pino, or plain
-// text for a person at a terminal. Fields that may hold credentials are taken out by name as a last net; code is
-// expected not to log them at all.
+// The process log: one line per event on standard error, a constant message with fields. The format is JSON (pino), or
+// plain text for a terminal. Fields that may hold credentials are redacted by name as a safety net; code should not log
+// them at all.
 
 import { pino, stdTimeFunctions, type DestinationStream } from 'pino';
 import { logTo, type Log, type LogLevel } from './log.ts';
@@ -29,11 +29,11 @@ export function createLogger(options: LoggerOptions): Log {
   return logTo((level, fields, message) => logger[level](fields, message));
 }
 
-/** Standard output or error. A line for which its disk has no room is lost, and must not end what serves. */
+/** Standard output or error. On a full disk, lines are dropped and the process keeps serving. */
 export function lineOutlet(fd: 1 | 2): DestinationStream {
   const open = (): DestinationStream => {
     const stream = pino.destination({ fd, sync: true });
-    // It keeps what it could not write, without a bound. Of a pipe that nobody reads any more pino takes care itself.
+    // The stream buffers failed writes without limit. pino handles a broken pipe itself.
     stream.on('error', ({ code }: NodeJS.ErrnoException) => {
       if (code !== 'EPIPE') current = open();
     });
@@ -43,7 +43,7 @@ export function lineOutlet(fd: 1 | 2): DestinationStream {
   return { write: (line) => current.write(line) };
 }
 
-/** For lines that are written for a person: as they are, or in a log of JSON as a field. */
+/** Prints human-readable lines: unchanged in a text log, as a field in a JSON log. */
 export function linePrinter(format: 'json' | 'text', log: Log, outlet: DestinationStream): (line: string) => void {
   return format === 'text' ? (line) => outlet.write(`${line}\n`) : (line) => log.info({ line }, 'objects have changed');
 }

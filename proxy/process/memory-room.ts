@@ -1,6 +1,5 @@
-// How much of the process's memory data threads may keep for clients. In a container with a memory limit the default
-// follows that limit: a budget that is larger than what there is would be no bound, and the kernel's end of the process
-// takes every request with it. What a flag states is kept.
+// The memory that data threads may use for clients. In a container the default follows the memory limit, because a
+// larger budget would protect nothing and an OOM kill loses every request. A flag overrides the default.
 
 import type { Log } from './log.ts';
 
@@ -10,7 +9,7 @@ const fewestBytes = 4 * mebibyte;
 /** The rest is for code, units, and what the collector has not freed yet. */
 const ofLimit = 1 / 8;
 
-/** Bytes for each data thread; `stated` 0 = by the limit, which is in bytes too, Infinity = none. */
+/** Bytes per data thread. If `stated` is 0 it is derived from `limit` (bytes; Infinity = none). */
 export function memoryFor(stated: number, limit: number, threads: number, log: Log): number {
   if (stated > 0) return stated;
   const share = (limit * ofLimit) / Math.max(1, threads);
@@ -22,9 +21,9 @@ export function memoryFor(stated: number, limit: number, threads: number, log: L
   return bytes;
 }
 
-/** Of the container, in bytes; Infinity = none, or unknown. */
+/** The container's memory limit in bytes; Infinity = none or unknown. */
 export function memoryLimit(): number {
   const bytes = process.constrainedMemory();
-  // Without a limit kernels tell a number that no machine has.
+  // Without a limit, the kernel reports an impossibly large number.
   return bytes > 0 && bytes < 2 ** 53 ? bytes : Number.POSITIVE_INFINITY;
 }

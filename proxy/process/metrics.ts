@@ -112,7 +112,7 @@ const misnamed = ['nodejs_active_handles_total', 'nodejs_active_requests_total',
 let figures: Promise<{ metrics(): Promise<string> }> | null = null;
 
 async function processFigures(): Promise<string> {
-  // By its default: of a bundled CommonJS package nothing else is exported.
+  // Use the default export: a bundled CommonJS package has no other.
   figures ??= import('prom-client').then(({ default: client }) => {
     const registry = new client.Registry();
     client.collectDefaultMetrics({ register: registry });

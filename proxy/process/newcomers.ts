@@ -1,15 +1,14 @@
-// Bounds what strangers may hold of a server: connections that nobody has vouched for yet. A further one costs the
-// oldest of whichever address has most its place, so that whoever opens many, however quickly, keeps nobody out who is
-// done within a moment, and descriptors are left for traffic. Used by the pages of a process, by the operator's push port
-// and by its admission webhook.
+// Limits a server's unverified connections. At the limit, a new connection evicts the oldest one of the address that
+// has most. A flood therefore cannot lock out a peer that finishes quickly, and descriptors remain for traffic. Used by
+// the admin pages, the operator's push port and the admission webhook.
 
 import type { Server, Socket } from 'node:net';
 
 export class Newcomers {
-  /** Connections that lost their place. */
+  /** Evicted connections. */
   turnedOut = 0;
   private readonly most: number;
-  /** Connections that nobody has vouched for. */
+  /** Open connections that are still unverified. */
   held = 0;
   /** By address of the peer, then by its port, oldest first. */
   private readonly sockets = new Map<string, Map<number, Socket>>();
@@ -18,11 +17,11 @@ export class Newcomers {
   constructor(server: Server, most: number) {
     this.most = most;
     server.on('connection', (socket) => this.admit(socket));
-    // A connection may fail for want of descriptors or memory of the machine: whoever made it comes again.
+    // Accepting can fail when the machine is out of descriptors or memory. The peer will retry.
     server.on('error', () => undefined);
   }
 
-  /** The peer is known: it keeps its connection. `socket` may be the TLS socket above the one that was admitted. */
+  /** Exempts a verified peer from eviction. `socket` may be the TLS socket that wraps the admitted one. */
   vouch({ remoteAddress = '', remotePort = 0 }: Peer): void {
     this.drop(remoteAddress, remotePort);
   }

@@ -1,6 +1,6 @@
-// Main's side of the request counters: which name has which slot, and the sums over all threads as text. Every family
-// has one label for the name and at most one more, from a closed set; there is no cross product, so the number of series
-// grows with the number of names only. Names beyond the cap are counted in nobody's slot, and a metric says how many they are.
+// The main thread's side of the request counters: assigns slots to names and renders the sums over all threads. Each
+// family has a label for the name and at most one more from a closed set, so the number of series grows only with the
+// number of names. Names beyond the cap are counted in the sink slot, and a metric reports how many there are.
 
 import { addAll } from '#proxy/primitives/add-all.ts';
 import { cell, durationBuckets, errorSlot, firstSlot, pageBytes, slotsPerPage, threadSlot } from './series.ts';
@@ -127,7 +127,7 @@ export class SeriesTable {
   expire(): string[] {
     const before = this.options.now() - this.options.keepMs;
     const names: string[] = [];
-    // In order of removal, so the first that is too young ends it.
+    // Slots are in order of removal, so stop at the first that has not expired.
     for (const slot of this.removed) {
       if (slot.removedAt === null || slot.removedAt > before) break;
       this.removed.delete(slot);

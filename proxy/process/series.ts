@@ -14,7 +14,7 @@ export const firstSlot = 3;
 /** Upper bounds of the histogram, in seconds; one more bucket above them. */
 export const durationBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
 
-/** Cells of a slot. Codes: 0 = no answer, 1 to 5 = 1xx to 5xx. From `failure` on, one for each reason of the family. */
+/** Cells of a slot. Codes: 0 = no response, 1 to 5 = 1xx to 5xx. From `failure` on, one per failure reason. */
 export const cell = {
   code: 0,
   bytesIn: 6,
@@ -26,8 +26,8 @@ export const cell = {
 } as const;
 
 /**
- * Cells of slot 1. No counters are `building`, 1 + the place in its change of the unit that is built or put in place, and
- * `idleConnections`, how many connections to origins are idle.
+ * Cells of slot 1. Two are not counters: `building` is 1 + the index, in its change, of the unit being built or
+ * installed, and `idleConnections` is the number of idle origin connections.
  */
 export const threadCell = {
   logLines: 0,
@@ -63,7 +63,7 @@ export interface SeriesHandle {
 
 /** One request, or one call of an upstream. */
 export interface Measured {
-  /** 0 = no answer. */
+  /** 0 = no response. */
   readonly status: number;
   readonly durationMs: number;
   readonly bytesIn: number;
@@ -135,7 +135,7 @@ export class SeriesPages {
     }
   }
 
-  /** The slot goes to someone else: what still holds the handle counts into the sink from now on. */
+  /** Frees the slot for reuse. Remaining holders of the handle count into the sink from now on. */
   release(name: string): void {
     const handle = this.handles.get(name);
     if (handle === undefined) return;

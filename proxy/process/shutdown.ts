@@ -1,22 +1,22 @@
-// Signals of a process. The first SIGTERM or SIGINT asks for a clean end, a second one ends it at once. SIGHUP is two
-// things: a terminal that was closed, where there is one, asks for a clean end; a daemon is asked to open its log anew,
-// as by SIGUSR1.
+// Signal handling. The first SIGTERM or SIGINT starts a graceful shutdown, and a second exits immediately. With a
+// terminal, SIGHUP means that it was closed and starts a graceful shutdown. Without one, SIGHUP reopens the log, like
+// SIGUSR1.
 
 import { isatty } from 'node:tty';
 
 export interface ShutdownSignal extends Disposable {
   /** Aborted by the first signal. */
   readonly signal: AbortSignal;
-  /** Asks for the same from inside. */
+  /** Starts a graceful shutdown from inside the process. */
   request(): void;
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
 
-/** npm and npx pass signals on to a process that the terminal has told as well: one Ctrl-C arrives twice at once. */
+/** npm and npx forward signals that the terminal has already delivered, so one Ctrl-C arrives twice. */
 const samePressMs = 300;
 
-/** `second` is called for a signal that comes when the end was asked for already. */
+/** `second` is called for a signal that arrives during shutdown. */
 export function onShutdown(second: () => void, clock: () => number = () => performance.now()): ShutdownSignal {
   const controller = new AbortController();
   let first: { readonly name: string; readonly at: number } | null = null;

@@ -1,5 +1,5 @@
-// What a port of the operator grants to whoever has not shown who he is: the same for proxies and for the API server.
-// Newcomers keeps to the number of connections.
+// Limits for unauthenticated peers on the operator's ports, the same for proxies and the API server. Newcomers enforces
+// the connection limit.
 
 export const strangerBounds = {
   connections: 256,
@@ -7,8 +7,8 @@ export const strangerBounds = {
   stepMs: 5_000,
 };
 
-/** Server certificates are issued anew so often, in milliseconds. */
+/** Milliseconds between renewals of server certificates. */
 export const certificateMs = 86_400_000;
 
-/** Older versions have no place between parts of one product, nor between it and an API server. */
+/** Neither the product's own components nor an API server need an older version. */
 export const oldestTls = 'TLSv1.3';

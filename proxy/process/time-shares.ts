@@ -1,6 +1,6 @@
-// What one asker may take of the process: a share of one core, and some time at once, so that whoever asks for what takes
-// long waits himself and nobody else does. Used by the admission webhook (askers are namespaces, and strangers together)
-// and by the push port (a proxy is one). Bounded; who is not in the table has used up nothing.
+// Per-caller CPU budgets: a share of one core plus a burst, so that expensive requests delay only their caller. In the
+// admission webhook each namespace is a caller, and unauthenticated peers together are one. On the push port each proxy
+// is one. The table is bounded; a caller without an entry has its full budget.
 
 interface Spent {
   leftMs: number;
@@ -9,9 +9,9 @@ interface Spent {
 
 export interface TimeShare {
   readonly burstMs: number;
-  /** Of a core, from 0 to 1. */
+  /** Fraction of a core, from 0 to 1. */
   readonly share: number;
-  /** What is asked costs at least that, with everything around it. */
+  /** The minimum cost of a request, including its overhead. */
   readonly leastMs: number;
 }
 
@@ -19,7 +19,7 @@ export class TimeShares {
   private readonly now: () => number;
   private readonly bound: TimeShare;
   private readonly most: number;
-  /** By asker, the one who asked longest ago first. */
+  /** By caller, least recently active first. */
   private readonly spent = new Map<string, Spent>();
 
   /** `now`: monotonic milliseconds. */
@@ -33,7 +33,7 @@ export class TimeShares {
     return this.spent.size;
   }
 
-  /** False = it is used up for the moment. */
+  /** False while the caller's budget is exhausted. */
   mayAsk(asker: string): boolean {
     return this.leftOf(asker) > 0;
   }

@@ -1,6 +1,5 @@
-// Gives back the memory that a large piece of work took: its garbage stays in the heap of a process that is idle
-// afterwards, where nothing ever makes V8 collect it. Starting is such work (a proxy without data threads: 89 MB before,
-// 76 MB after, 20 ms once), and so is taking in ten thousand routes.
+// Frees memory after a large piece of work, because V8 never collects the garbage of an idle process. Examples are
+// startup (a proxy without data threads: 89 MB before, 76 MB after, 20 ms once) and loading ten thousand routes.
 
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -8,7 +7,7 @@ import { runInNewContext } from 'node:vm';
 const mostAttempts = 20;
 let collect: unknown;
 
-/** Stops everything for as long as it takes: some 20 ms, and half a second for a heap of 150 MB. */
+/** Blocks for about 20 ms, or half a second for a 150 MB heap. */
 export function trimHeap(): void {
   // The flag belongs to the process, so another thread may clear it between these steps.
   for (let attempt = 0; collect === undefined && attempt < mostAttempts; attempt++) {
@@ -19,12 +18,12 @@ export function trimHeap(): void {
   if (typeof collect === 'function') collect({ type: 'major', flavor: 'last-resort' });
 }
 
-/** Objects or units of one change, from which on it is worth the stop. */
+/** The number of objects or units in a change that makes the pause worthwhile. */
 const large = 1000;
 const lookMs = 2000;
-/** Of one core, for all threads: a process that uses less has nothing in hand that the stop would hold up. */
+/** Fraction of one core, over all threads. Below it the process has no work that the pause would delay. */
 const restingShare = 0.2;
-/** One that is never at rest is trimmed all the same. */
+/** A process that never becomes idle is trimmed after this many checks. */
 const mostLooks = 30;
 let watch: NodeJS.Timeout | null = null;
 
@@ -32,7 +31,7 @@ export function isLarge(size: number): boolean {
   return size >= large;
 }
 
-/** To be told of the size of every change: the heap is trimmed when the process is at rest after the last large one. */
+/** Call with the size of every change. The heap is trimmed once the process is idle after the last large one. */
 export function trimAfter(size: number, trim: () => void = trimHeap): void {
   if (!isLarge(size)) return;
   if (watch !== null) clearInterval(watch);
