@@ -1,8 +1,8 @@
-// The last good units on disk: what lets a restarted proxy serve while no operator answers. A journal of changes in
-// --state-dir (mode 0600: it holds private keys), rewritten whole when it has grown to twice what it must hold.
-// Writing never holds up serving: changes queue up, one write is under way, and a full disk is logged once, counted
-// and tried again with a whole rewrite. The new file is written beside the old one; only where the disk has no room for
-// both does the old one go first. The state itself belongs to the runtime; here is only its file.
+// Stores the last good units, so that a restarted proxy can serve without an operator. The file is a journal of changes
+// in --state-dir (mode 0600: it holds private keys), rewritten when it reaches twice the size of the state. Writing
+// never blocks serving: changes queue behind one write in flight. A full disk is logged once, counted, and retried with
+// a full rewrite. The new file is written next to the old one, which is deleted first only if both do not fit. The
+// runtime owns the state; this module owns only the file.
 
 import { chmod, mkdir, open, readFile, rename, rm, stat, statfs, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
@@ -22,7 +22,7 @@ import { blocksOf, unitsPerBlock, type Packed } from './unit-blocks.ts';
 export interface JournalOptions {
   readonly dir: string;
   readonly log: Log;
-  /** The state as it is now, for a rewrite: it stays so, whatever changes, and may be walked more than once. */
+  /** A snapshot for a rewrite. Later changes do not affect it, and it may be iterated more than once. */
   readonly state: () => { readonly version: string; readonly units: Iterable<Packed> };
   /** A rewrite is due when this many bytes, and as many as the state needs, have been appended. */
   readonly compactBytes?: number;
@@ -30,11 +30,11 @@ export interface JournalOptions {
   readonly retryMs?: number;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  /** Default: that of the machine. */
+  /** Default: the real file system. */
   readonly volume?: Volume;
 }
 
-/** What may be full. */
+/** Storage that can run out of space. */
 export interface Volume {
   readonly open: typeof open;
   /** Free bytes where that folder is. */
@@ -46,7 +46,7 @@ export interface JournalFigures {
   readonly failures: number;
   /** The file is older than the state, because it could not be written. */
   readonly behind: boolean;
-  /** Of the file. */
+  /** The size of the file. */
   readonly bytes: number;
 }
 
@@ -167,7 +167,7 @@ class DiskJournal implements Journal {
   private async write(): Promise<void> {
     try {
       const limit = Math.max(this.options.compactBytes ?? defaultCompactBytes, this.baseBytes);
-      // What does not fit behind the old units may fit in their place.
+      // Changes that do not fit when appended may fit in a rewrite.
       if (this.rewriteDue || this.appendedBytes > limit || !(await this.writeQueue())) await this.rewrite();
       if (this.behind) this.options.log.info({ file: this.file }, 'units can be written to disk again');
       this.failedAt = -Infinity;
@@ -180,7 +180,7 @@ class DiskJournal implements Journal {
         this.options.log.error(fields, 'cannot write units to disk; still serving');
       }
       this.failedAt = this.options.now();
-      // Also when no change comes for long: until then a restart would serve what was long ago.
+      // Retry even without a new change, or a restart would serve stale units.
       this.retry = setTimeout(() => this.kick(), 1.01 * (this.options.retryMs ?? retryAfterMs));
       this.retry.unref();
     }
@@ -224,7 +224,7 @@ class DiskJournal implements Journal {
     this.appendedBytes = 0;
   }
 
-  /** Beside the old file, whose place the new one takes when it is whole. Resolves with its length. */
+  /** Writes a new file and replaces the old one once it is complete. Resolves with its length. */
   private async replace(change: JournalChange): Promise<number> {
     const temporary = `${this.file}.new`;
     await rm(temporary, { force: true });
@@ -233,7 +233,7 @@ class DiskJournal implements Journal {
     try {
       await handle.appendFile(journalHeader);
       bytes = journalHeader.length;
-      // Record by record, so that a large state holds up nobody.
+      // Write one record at a time, so that a large state does not block the event loop.
       for (const record of encodeChange(change)) {
         await handle.appendFile(record);
         bytes += record.length;
@@ -250,8 +250,8 @@ class DiskJournal implements Journal {
   }
 
   /**
-   * The old file goes when the new one then fits. A proxy that ends before that is written starts empty; keeping the
-   * old one would leave the disk behind for ever. What fits in neither case leaves the old one: better than nothing.
+   * Deletes the old file if the new one then fits. A proxy that exits before the write finishes starts empty, but
+   * keeping the old file would leave the disk stale forever. If the new file would not fit anyway, the old one stays.
    */
   private async makeRoom(change: JournalChange, cause: unknown): Promise<void> {
     let needed = journalHeader.length;
@@ -293,7 +293,7 @@ function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
-/** A mounted volume may belong to somebody else, who decides; the file in it is closed in any case. */
+/** A mounted volume may have another owner, who controls its mode. The file in it is private either way. */
 async function closeToOthers(dir: string): Promise<void> {
   try {
     await chmod(dir, 0o700);

@@ -9,7 +9,7 @@ import type { UnitSource } from './source.ts';
 
 const fileContent = z.object({ version: z.string().default('file'), units: z.array(wireUnit) });
 
-/** start() rejects when the file cannot be read or is none of units. */
+/** start() rejects if the file is unreadable or does not contain units. */
 export function fileSource(file: string, log: Log): UnitSource {
   return {
     async start(sink) {

@@ -1,7 +1,6 @@
-// Since when nobody has said any more that what the proxy serves is what the objects say: the time at which an operator
-// was connected and in step last. It is kept beside the units on disk, so that a proxy which starts again while no
-// operator answers says how old they are and not how old it is. Called by the composition root; metrics and the debug
-// page read it.
+// Tracks when the proxy was last in sync with a connected operator. The time is stored next to the units, so that a
+// proxy restarting without an operator reports the age of the units rather than its uptime. Created by the composition
+// root; read by metrics and the debug page.
 
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -16,10 +15,10 @@ export interface FreshnessOptions {
   readonly log: Log;
 }
 
-/** Milliseconds. What is in the file is at most so much older than it could be. */
+/** Milliseconds by which the stored time may lag. */
 export const keepMs = 60_000;
 
-/** Resolves when what the folder says is read. */
+/** Resolves once the stored time has been read. */
 export async function openFreshness(options: FreshnessOptions): Promise<Freshness> {
   const file = options.dir === '' ? '' : path.join(options.dir, 'units.as-of');
   const kept = file === '' ? null : await readTime(file);
@@ -46,7 +45,7 @@ export class Freshness implements AsyncDisposable {
     this.written = kept;
   }
 
-  /** An operator is connected and something of it was applied, or that is over. */
+  /** Records whether the proxy is in sync: an operator is connected and one of its changes was applied. */
   step(inStep: boolean): void {
     if (inStep === this.inStep) return;
     this.last = this.asOf;
@@ -77,7 +76,7 @@ export class Freshness implements AsyncDisposable {
     this.cancel = this.inStep ? this.options.timer(keepMs, () => this.keep()) : () => undefined;
     if (asOf === null || asOf === written || file === '') return;
     this.written = asOf;
-    // Should it not be possible, the units beside it are not written either, and that is told.
+    // If this write fails, writing the units fails too, and that failure is logged.
     this.writing = this.writing.then(() => writeTime(file, asOf)).catch(() => undefined);
   }
 }

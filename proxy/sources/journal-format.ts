@@ -2,8 +2,8 @@
 //
 //   record = length (4 bytes) · CRC-32 of the payload (4 bytes) · payload: JSON of a JournalDelta, or a block of units
 //
-// A change is one group of records, all but the last marked `more`; a group counts only as a whole. So whatever
-// follows the last whole group, a torn write above all, is dropped, and any prefix of a file is a state that was.
+// A change is a group of records, all but the last marked `more`. Anything after the last complete group, such as a
+// torn write, is dropped, so any prefix of the file yields a state that once existed.
 
 import { crc32 } from 'node:zlib';
 import { protocolVersion, type WireUnit } from '#proxy/contract/messages.ts';
@@ -25,8 +25,8 @@ export interface JournalState {
 
 const anyHeader = Buffer.from('easegress-units ');
 /**
- * Format 1 is the same without blocks. What reads only that would take the first block for a torn end and serve what was
- * before it, however long ago; so it is told that this is none of its own.
+ * Format 1 is the same without blocks. A format 1 reader would mistake the first block for a torn tail and serve the
+ * stale state before it. The new number makes it reject the file instead.
  */
 export const journalHeader = headerOf(2);
 const headerBefore = headerOf(1);

@@ -1,7 +1,6 @@
-// Which operator a proxy tries next. All addresses behind the names that it was given are tried once, in an order of
-// chance, before any of them is tried again: proxies spread over the replicas, and one that is not there, or behind, is
-// followed by another. Names are asked anew for each round, because Pods come and go behind them; while DNS does not
-// answer, operators are where they were.
+// Chooses the operator that a proxy tries next. Each round tries every resolved address once, in random order, so
+// proxies spread over the replicas and move on from one that is down or lagging. Names are resolved again each round,
+// because Pods come and go. While DNS does not respond, the last known addresses are used.
 
 import { lookup } from 'node:dns/promises';
 import type { Log } from '#proxy/process/log.ts';
@@ -16,14 +15,14 @@ export interface AddressesOptions {
 }
 
 /**
- * Milliseconds that DNS has to say that a known operator is elsewhere. One that is down is asked for each domain in which
- * a cluster looks for a name, ten seconds each.
+ * Milliseconds to wait for DNS when an operator's addresses are already known. A DNS server that is down would take ten
+ * seconds for each of the cluster's search domains.
  */
 const patienceMs = 2_000;
 
 export class OperatorAddresses {
   private readonly options: AddressesOptions;
-  /** What each name led to last. */
+  /** The last resolved addresses of each name. */
   private readonly known = new Map<string, string[]>();
   private round: string[] = [];
   private last = '';

@@ -14,7 +14,7 @@ export interface UnitTable {
 }
 
 export interface ApplyResult {
-  /** That of the change, or of a newer one that came meanwhile and was applied with it. */
+  /** The version of the change, or of a newer one that was merged with it. */
   readonly version: string;
   /** All rejections as they stand, also of earlier changes. */
   readonly rejected: readonly Rejection[];
@@ -27,7 +27,7 @@ export interface UnitSink {
    */
   apply(change: UnitChange): Promise<ApplyResult>;
   live(change: LiveChange): void;
-  /** The fleet's secret of session tickets. Not every sink ends TLS. */
+  /** Sets the fleet's session ticket secret. Optional, because not every sink terminates TLS. */
   tickets?(secret: TicketSecret): void;
   /** Set by the source. Called when the verdict on the version applied last changes later: a port that became free. */
   onVerdict: ((result: ApplyResult) => void) | null;
@@ -51,7 +51,7 @@ export interface FleetMember {
 }
 
 export interface UnitSource extends AsyncDisposable {
-  /** Begins, and resolves at once: that no operator answers is no error. */
+  /** Starts the source and resolves immediately. An unreachable operator is not an error. */
   start(sink: UnitSink): Promise<void>;
 }
 
@@ -63,7 +63,7 @@ export interface StreamStatus {
   /** `host:port` of the last operator that answered, `` = none yet. */
   readonly operator: string;
   readonly attempts: number;
-  /** Operators that were behind what this proxy has: left, or taken because there was none else for a minute. */
+  /** Operators that lagged behind this proxy: refused, or accepted after a minute without an alternative. */
   readonly older: { readonly refused: number; readonly accepted: number };
   readonly lastError: string;
   /** Contents of large units. */

@@ -31,9 +31,9 @@ export interface ProxySelf {
 
 export interface Connection {
   send(message: ToOperator): void;
-  /** The bytes or the order of messages make no sense: connect anew. */
+  /** Reconnects after undecodable bytes or an out-of-order message. */
   fail(reason: string): void;
-  /** The operator spoke its welcome: it is there and accepts us. */
+  /** The operator sent its welcome and has accepted this proxy. */
   welcomed(): void;
   /** A change was applied and acknowledged. */
   acknowledged(): void;
@@ -47,7 +47,7 @@ interface Collected {
   readonly removes: string[];
 }
 
-/** Milliseconds after which an operator is taken although it is behind what this proxy has. */
+/** Milliseconds after which an operator is accepted even though it lags behind this proxy. */
 const olderPatienceMs = 60_000;
 
 const tableChunkBytes = maxMessageBytes / 2;
@@ -63,9 +63,9 @@ export class StreamConversation {
   private applying = false;
   /** After bytes that made no sense the next hello asks to compare tables. */
   private distrust = false;
-  /** How recent what we have is, as far as operators said. */
+  /** How recent this proxy's units are, as reported by operators. */
   private has: AsOf | null = null;
-  /** What the operator on this connection said of that last. */
+  /** The latest such report on this connection. */
   private heard: AsOf | null = null;
   private olderSince: number | null = null;
   /** Operators that were behind what this proxy has. */
@@ -162,7 +162,7 @@ export class StreamConversation {
     }
   }
 
-  /** Lossy: returns false when nobody hears it or it is too large. */
+  /** Lossy: returns false if there is no connection or the report is too large. */
   report(topic: string, payload: unknown): boolean {
     const size = Buffer.byteLength(JSON.stringify(payload) ?? '');
     if (this.connection === null || size > maxReportBytes) return false;
@@ -174,7 +174,7 @@ export class StreamConversation {
     this.connection?.send({ type: 'token', token });
   }
 
-  /** The verdict on what was applied last became another: a port could be bound after all. */
+  /** Resends the verdict on the last change when it changes, for example because a port became free. */
   private retell(result: ApplyResult): void {
     // While an apply runs its own ack will say it.
     if (!this.applying) this.sendAck(result);
@@ -193,7 +193,7 @@ export class StreamConversation {
     for (const unit of units) this.collected.upserts.push(unit);
   }
 
-  /** Another replica is better; when for a minute there is none, an old one is better than none. */
+  /** Prefer another replica, but accept a lagging one after a minute without an alternative. */
   private isTooOld(seen: AsOf | undefined): boolean {
     if (seen === undefined || !isOlder(seen, this.has)) {
       this.olderSince = null;
@@ -212,7 +212,7 @@ export class StreamConversation {
     return false;
   }
 
-  /** One operator goes back only when its cluster was restored from a backup: what came before that is no measure. */
+  /** An operator's versions go back only after a cluster restore, which invalidates the earlier ones. */
   private hear(asOf: AsOf | undefined): void {
     if (asOf === undefined) return;
     if (isOlder(asOf, this.heard)) this.has = null;
@@ -286,8 +286,7 @@ export class StreamConversation {
       try {
         await run();
       } catch (error) {
-        // A sink reports what it cannot build as rejections; that it throws is a fault of ours, and must not end
-        // what it serves.
+        // A sink reports build failures as rejections. A throw is an internal error and must not stop serving.
         this.log.error({ err: error }, 'cannot apply a change');
         this.distrust = true;
         connection.send({ type: 'nack', version: '', reason: 'the proxy failed to apply the change' });
@@ -297,8 +296,8 @@ export class StreamConversation {
 }
 
 /**
- * All refused units have to fit into one message. When their reasons do not, the later ones go without: that a unit is
- * refused must be told, or it would count as served.
+ * All rejections must fit in one message. If their reasons do not, the later ones are sent without reasons, because an
+ * unreported unit would count as served.
  */
 function withinBound(rejections: readonly Rejection[]): Rejection[] {
   let left = maxMessageBytes * 0.75;

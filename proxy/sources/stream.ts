@@ -29,11 +29,11 @@ export interface StreamSourceOptions {
   readonly times?: StreamTimes;
 }
 
-/** Milliseconds, with the product's values; tests take others. */
+/** Defaults in milliseconds; tests override them. */
 export const streamTimes = {
   firstWait: 100,
   longestWait: 10_000,
-  /** Until an operator was heard for the first time: one that starts together with its fleet is ready at any moment. */
+  /** Applies until the first contact, since an operator that starts with its fleet may be ready at any moment. */
   longestFirstWait: 1_000,
   connect: 5_000,
   ping: 10_000,
@@ -51,13 +51,13 @@ export class StreamSource implements UnitSource {
   private conversation: StreamConversation | null = null;
   private running: Promise<void> = Promise.resolve();
   private connected = false;
-  /** Something of the operator that is connected was applied, or that is over. */
+  /** Called when the proxy gets in sync with the connected operator, and when it no longer is. */
   onStep: (inStep: boolean) => void = () => {};
   private inStep = false;
   private operator = '';
   private attempts = 0;
   private lastError = '';
-  /** The failure that the log knows of: one that repeats is told once. */
+  /** The last logged failure, so that a repeated one is logged once. */
   private toldError = '';
 
   constructor(options: StreamSourceOptions) {
@@ -150,7 +150,7 @@ export function backOff(
 
 interface Ended {
   readonly reason: string;
-  /** Something was applied and acknowledged, or the operator sent us on politely after its welcome. */
+  /** A change was applied and acknowledged, or the operator said goodbye after its welcome. */
   readonly useful: boolean;
 }
 
@@ -303,7 +303,7 @@ function firstToken(text: string): string {
 const windowBytes = 4 * 1024 * 1024;
 const settings = { enablePush: false, initialWindowSize: windowBytes };
 
-/** What Node says of a stream whose connection failed hides the reason behind its own words. */
+/** When a connection fails, Node wraps the real cause in its own stream error. */
 function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { cause } = error;

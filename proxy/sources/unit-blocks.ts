@@ -1,5 +1,5 @@
-// Many units as a few kilobytes: how main hands them to data threads, keeps them, and writes them to disk. Units say the
-// same things over and over, so that a block is a tenth of its JSON; the quickest level of compression gives all of that.
+// Compresses many units into blocks of a few kilobytes, which the main thread sends to data threads, keeps, and writes
+// to disk. Units are repetitive, so even the fastest compression level shrinks the JSON to a tenth.
 
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { WireUnit } from '#proxy/contract/messages.ts';
@@ -12,7 +12,7 @@ export type Packed = WireUnit | Uint8Array;
 
 const made = new WeakMap<readonly WireUnit[], readonly Uint8Array[]>();
 
-/** A change is packed once, whoever asks: every thread, the table and the disk get the same blocks. */
+/** Packs a change only once: every thread, the table and the disk get the same blocks. */
 export function blocksOf(units: readonly WireUnit[]): readonly Uint8Array[] {
   const known = made.get(units);
   if (known !== undefined) return known;
@@ -38,11 +38,11 @@ export function* runsOf(units: readonly WireUnit[]): Generator<readonly WireUnit
 
 const quick = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** Texts are put down here before they are packed: ten thousand Ingresses would leave 34 MB of buffers behind. */
+/** Reused for the text to compress. Otherwise ten thousand Ingresses would leave 34 MB of garbage buffers. */
 let scratch = Buffer.allocUnsafeSlow(256 * 1024);
 const largestScratch = 4 * 1024 * 1024;
 
-/** In memory of its own size. */
+/** Returns a buffer that retains no more memory than its length. */
 export function packUnits(units: readonly WireUnit[]): Buffer {
   const packed = zstdCompressSync(bytesOf(JSON.stringify(units)), quick);
   const bytes = Buffer.allocUnsafeSlow(packed.length);
@@ -50,12 +50,12 @@ export function packUnits(units: readonly WireUnit[]): Buffer {
   return bytes;
 }
 
-/** Of bytes that packUnits() made. */
+/** The inverse of packUnits(). */
 export function unpackUnits(bytes: Uint8Array): WireUnit[] {
   return JSON.parse(zstdDecompressSync(bytes).toString()) as WireUnit[];
 }
 
-/** Good until the next call. */
+/** The result is valid until the next call. */
 function bytesOf(text: string): Buffer {
   const most = text.length * 3;
   if (most > largestScratch) return Buffer.from(text);
