@@ -182,7 +182,7 @@ function missing(object: RawObject | null, { find, lostHosts, tellsNames }: Judg
   return [...lostHosts(object).slice(0, mostHosts).map(warningOf), ...missingReferences(object, find).map(visible)];
 }
 
-/** Nobody reads more of them. */
+/** A longer list of hosts would not be read. */
 const mostHosts = 8;
 
 function causeOf({ code, object, path, message }: Diagnostic): Cause {
