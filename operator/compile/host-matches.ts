@@ -12,7 +12,7 @@ interface StatedHost {
 
 const hostsByRule = new WeakMap<RuleSpec, readonly StatedHost[]>();
 
-/** Hosts of a rule as it states them. A lone `*` is any host, so it makes the list empty like no host at all. */
+/** A rule's configured hosts. A lone `*` matches any host, so it gives an empty list, as no host does. */
 export function hostsOf(rule: RuleSpec): readonly StatedHost[] {
   const known = hostsByRule.get(rule);
   if (known !== undefined) return known;
