@@ -1,6 +1,6 @@
-// What strangers at the push port cause in the log: one line for an address and minute, however often it tries. How
-// many tries a line stands for is in the next one. Addresses are bounded; beyond that nothing is written for a new one
-// until another's minute is over, and the counters tell.
+// Rate-limits log lines about unauthenticated peers on the push port to one per address and minute. The next line
+// reports how many attempts were suppressed. When the address table is full, a new address appears only in the metrics
+// until another entry expires.
 
 import type { Log } from '#proxy/process/log.ts';
 
@@ -8,7 +8,7 @@ const minuteMs = 60_000;
 
 interface Complaint {
   at: number;
-  /** Tries since that were not told. */
+  /** Attempts suppressed since the last line. */
   untold: number;
 }
 
@@ -38,11 +38,11 @@ export class Complaints {
     this.complaints.delete(address);
     this.complaints.set(address, { at: now, untold: 0 });
     const untold = known === undefined ? {} : { untold: known.untold };
-    // Of a connection that its peer has reset nobody knows the address any more; all of these share a line.
+    // The address of a connection reset by its peer is unavailable, so all such connections share a line.
     this.log.warn({ ...(address === '' ? {} : { address }), ...fields, ...untold }, message);
   }
 
-  /** Makes room: what is older than a minute holds nothing back any more. */
+  /** Evicts entries older than a minute, which no longer suppress anything. */
   private forget(now: number): void {
     if (this.complaints.size < this.most) return;
     for (const [address, { at }] of this.complaints) {
@@ -52,7 +52,7 @@ export class Complaints {
   }
 }
 
-/** Why no TLS came to be, in words that do not need a stack. */
+/** A short reason for a failed TLS handshake, without a stack trace. */
 export function handshakeReason(error: Error): string {
   const { code = '', reason } = error as { code?: string; reason?: unknown };
   if (code === 'ECONNRESET' || code === 'EPIPE') return 'the peer closed the connection before the handshake was over';

@@ -1,5 +1,5 @@
-// What the push port leads to once it is known who is there: the sessions of proxies, and the reports of other replicas
-// (operator/peers). The server carries bytes and knows nothing of what they say; a door reads them.
+// Handlers for authenticated streams on the push port: proxy sessions and reports from other replicas (operator/peers).
+// The server only carries bytes; a door decodes them.
 
 import { MessageDecoder } from '#proxy/contract/framing.ts';
 import { toOperator } from '#proxy/contract/messages.ts';
@@ -22,9 +22,9 @@ export interface Talk {
 
 export interface StreamDoor {
   readonly verifier: IdentityVerifier;
-  /** Whoever comes through it has a share of the time, and waits when that is used up. */
+  /** Whether each peer has a CPU budget and is paused when it runs out. */
   readonly paced: boolean;
-  /** Null when there is no place for it. `renew` verifies a token that comes later on the same stream. */
+  /** Returns null if there is no capacity. `renew` verifies a token sent later on the same stream. */
   readonly open: (
     identity: VerifiedIdentity,
     outlet: Outlet<{ readonly type: string }>,

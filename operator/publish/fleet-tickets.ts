@@ -1,5 +1,5 @@
-// The secret of session tickets as proxies get it: each fleet one of its own, made of the one that the operator has. It
-// is no unit, because compile knows no chance and pages show units; it goes over the stream and nowhere else.
+// Derives each fleet's session ticket secret from the operator's. It is not a unit, because compile is deterministic
+// and debug pages show units. It travels only over the push stream.
 
 import type { ToProxy } from '#proxy/contract/messages.ts';
 import { secretOfFleet, type TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';

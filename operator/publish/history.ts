@@ -1,5 +1,5 @@
-// The last steps of a view, as names only: enough to work out what a proxy lacks that stands at one of them. Bounded
-// by steps and by names; what is older is forgotten, and a proxy that far behind is asked for its table instead.
+// The recent steps of a view, as unit names, from which a proxy's missing changes are computed. The numbers of steps
+// and names are bounded. A proxy that is further behind is asked for its table instead.
 
 export interface Changed {
   readonly versioned: ReadonlySet<string>;

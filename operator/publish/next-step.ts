@@ -1,5 +1,5 @@
-// What a session sends next: one decision from where it stands and what its view has become. No sockets, no clock, no
-// units; sessions ask again whenever something happened, so that a wrong moment costs nothing.
+// Decides what a session sends next, from its position and the current view. It uses no sockets, clock or units.
+// Sessions call it after every event, so a call at the wrong moment is harmless.
 //
 //   lost ──▶ needTable        the history does not reach back to where the proxy stands
 //   live ──▶ at once          also while a change is under way; new endpoints arrive before the units that use them
@@ -16,11 +16,11 @@ export interface Position {
   readonly full: boolean;
   /** A change was begun and is not acknowledged. */
   readonly changing: boolean;
-  /** Nothing was acknowledged on this connection yet: a change is due, be it empty. */
+  /** Nothing was acknowledged on this connection yet, so a change is due even if it is empty. */
   readonly first: boolean;
-  /** Endpoints that had no addresses before were sent since the last change: its ack does not tell that they arrived. */
+  /** Endpoints got their first addresses after the last change, so its ack does not confirm that they arrived. */
   readonly unconfirmed: boolean;
-  /** Names owed beside what the history says: from comparing tables. */
+  /** Names to send in addition to those from the history, found by comparing tables. */
   readonly owed: Changed;
   /** Live names that left the view. */
   readonly gone: ReadonlySet<string>;

@@ -24,7 +24,7 @@ export interface OutgoingKit {
   readonly large: LargeUnits;
   /** Minor version of the protocol that the proxy speaks. */
   readonly minor: () => number;
-  /** The last change of objects that is in the view, null = none is told. */
+  /** The last object change included in the view; null = not reported. */
   readonly holds: () => AsOf | null;
   /** A change was begun or goes on, its ack is awaited. */
   readonly begun: () => void;
@@ -92,7 +92,7 @@ export class Outgoing {
     this.pump();
   }
 
-  /** Whether an ack of that version can be meant: of the change under way, or of the one before when none is. */
+  /** What an ack of that version refers to: the change in flight or, if there is none, the previous one. */
   expects(version: string): 'change' | 'same' | 'nothing' {
     if (this.changing === null) return version === this.ackedVersion && this.ackedSeq !== -1 ? 'same' : 'nothing';
     return this.changing.version === version && this.changeOut === null ? 'change' : 'nothing';

@@ -1,6 +1,6 @@
-// How many sessions one Pod may have, and how often it may open one. A proxy has one; a second is there for a moment when
-// it came back before the first was seen to be gone. A further one costs the oldest its place, so that a Pod never counts
-// for many; who opens them one after the other, to be sent everything each time, is put off.
+// Limits how many sessions a Pod may have and how often it may open one. A proxy has one session, or briefly two if it
+// reconnects before the old one is seen to close. A further session evicts the oldest, so a Pod never counts as many. A
+// Pod that keeps reconnecting, causing a full sync each time, is throttled.
 
 import { TimeShares } from '#proxy/process/time-shares.ts';
 
@@ -12,9 +12,9 @@ interface Seated {
 }
 
 export class PodSeats<S extends Seated> {
-  /** Sessions that lost their place to a newer one of their Pod. */
+  /** Sessions evicted by a newer one from the same Pod. */
   displaced = 0;
-  /** Sessions that were put off. */
+  /** Sessions that were throttled. */
   putOff = 0;
   private readonly bounds: SeatBounds;
   private readonly opens: TimeShares;

@@ -1,4 +1,4 @@
-// What the operator counts about its proxies.
+// The operator's metrics about its proxies.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { PushServer } from './server.ts';

@@ -1,6 +1,5 @@
-// What of a view a session does not run as it stands: units that the proxy refused, by its last ack, and units that no
-// message can hold. The wire's diagnostics become ours here: a code that this build does not know is no reason to
-// lose the message.
+// The units of a view that a session does not run: those rejected in the proxy's last ack, and those too large for a
+// message. Wire diagnostics are converted here, keeping the message even if this build does not know the code.
 
 import { diagnosticCodes, type Diagnostic, type DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import type { Rejection } from '#proxy/contract/messages.ts';
@@ -41,7 +40,7 @@ export class Rejections {
   }
 }
 
-/** A proxy says one thing of a unit, and shortly; what is more would be kept for each session and told to everybody. */
+/** A proxy normally reports one short finding per unit. Any more would be stored per session and passed on. */
 const mostFindings = 8;
 const longestText = 2048;
 

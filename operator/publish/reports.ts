@@ -30,7 +30,7 @@ export class Reports {
   }
 }
 
-/** One that nests without end cannot be written, and is as good as one that is too long. */
+/** A payload nested too deeply to serialise counts as too large. */
 function sizeOf(payload: unknown): number {
   try {
     return Buffer.byteLength(JSON.stringify(payload) ?? '');

@@ -1,5 +1,5 @@
-// The push stream's server: one HTTP/2 stream per proxy over TLS, messages in both directions. It checks who is there,
-// opens a session and carries bytes; what is said is the session's affair.
+// The push server: one bidirectional HTTP/2 stream per proxy, over TLS. It authenticates the peer, opens a session and
+// carries bytes. The session interprets them.
 //
 //   TCP ─▶ TLS ─▶ POST + token ─▶ verifier ─▶ session          each step within 5 s, all of them counted and bounded
 
@@ -27,7 +27,7 @@ export interface PushServerOptions {
   readonly sessions: Sessions;
   /** True while proxies are to go to another replica. */
   readonly unready?: () => boolean;
-  /** What else the port leads to, by path. */
+  /** Other stream handlers on this port, by path. */
   readonly doors?: ReadonlyMap<string, StreamDoor>;
   readonly log: Log;
   readonly times?: PushTimes;
@@ -35,7 +35,7 @@ export interface PushServerOptions {
   readonly maxUnauthenticated?: number;
 }
 
-/** Milliseconds, with the product's values; tests take others. */
+/** Defaults in milliseconds; tests override them. */
 export const pushTimes = {
   authenticate: strangerBounds.stepMs,
   ping: 10_000,
@@ -47,7 +47,7 @@ export type PushTimes = typeof pushTimes;
 export interface PushCounts {
   bytesOut: number;
   bytesIn: number;
-  /** TLS that never came to be. */
+  /** Failed TLS handshakes. */
   handshake: number;
   wrongToken: number;
   /** For any other reason. */
@@ -62,13 +62,13 @@ export interface PushServer extends AsyncDisposable {
   readonly port: number;
   readonly counts: Readonly<PushCounts>;
   readonly newcomers: Readonly<Newcomers>;
-  /** New connections get a certificate that is asked for now; those that there are go on. */
+  /** Reloads the certificate for new connections. Existing connections stay open. */
   renew(): void;
 }
 
 const windowBytes = 1024 * 1024;
 
-/** What reading from one proxy may take: more than tables of a hundred thousand units, and less than floods. */
+/** CPU budget for reading from one proxy: enough for a table of 100,000 units, but not for a flood. */
 const readingShare: TimeShare = { burstMs: 1_000, share: 0.1, leastMs: 0.2 };
 
 /** Resolves when it listens. */
@@ -90,7 +90,7 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
     key: issued.key,
     minVersion: oldestTls,
     handshakeTimeout: times.authenticate,
-    // A proxy sends a handful of fields and one stream; whatever asks for more is none.
+    // A proxy needs only a few header fields and one stream.
     maxHeaderListPairs: 32,
     maxSessionMemory: 16,
     settings: {
@@ -103,7 +103,7 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
   const { verifier, unready = () => false } = options;
   const doors = new Map([[streamPath, proxyDoor(sessions, verifier, unready)], ...(options.doors ?? [])]);
   const connections = new Set<PushConnection>();
-  // From the first packet on: who never begins a handshake holds a descriptor as well.
+  // Count from the TCP accept, because a peer that never starts a handshake also holds a descriptor.
   const newcomers = new Newcomers(server, options.maxUnauthenticated ?? strangerBounds.connections);
   server.on('session', (session) => {
     const connection = new PushConnection(session, { log, times, counts, newcomers, complaints, doors });
@@ -111,7 +111,7 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
     session.on('close', () => connections.delete(connection));
   });
   const complaints = new Complaints(log, () => performance.now());
-  // Broken handshakes and sessions belong to whoever made them.
+  // A broken handshake or session affects only its own peer.
   server.on('tlsClientError', (error, socket) => {
     counts.handshake++;
     complaints.warn(socket.remoteAddress ?? '', 'a TLS handshake failed', { reason: handshakeReason(error) });
@@ -218,7 +218,7 @@ class PushConnection {
     this.session.close();
   }
 
-  /** False when there is no place for it. */
+  /** Returns false if there is no capacity for the stream. */
   private carry(
     stream: ServerHttp2Stream,
     door: StreamDoor,
@@ -271,7 +271,7 @@ class PushConnection {
     return true;
   }
 
-  /** What it sends meanwhile waits where it is: flow control lets no more in than one window. */
+  /** While paused, flow control limits the peer to one window of data. */
   private pause(stream: ServerHttp2Stream, ms: number): void {
     if (ms === 0) return;
     this.kit.counts.slowed++;
@@ -279,7 +279,7 @@ class PushConnection {
     this.pausing = setTimeout(() => stream.resume(), ms);
   }
 
-  /** A peer that is gone without a word answers no ping. */
+  /** Detects a peer that disappeared without closing the connection. */
   private ping(): void {
     if (this.late !== null || this.session.destroyed) return;
     this.late = setTimeout(() => this.session.destroy(), this.kit.times.ping);

@@ -35,7 +35,7 @@ export interface Outlet<M = ToProxy> {
   close(): void;
 }
 
-/** Bounds in milliseconds, with the product's values; tests take others. */
+/** Default timeouts in milliseconds; tests override them. */
 export const sessionTimes = {
   /** For hello, and for a table that was asked for. */
   answer: 10_000,
@@ -58,7 +58,7 @@ export interface SessionKit {
   readonly tickets: (view: View) => ToProxy | null;
   readonly large: LargeUnits;
   readonly reported: (topic: string, payload: unknown) => void;
-  /** How recent the objects are that the view comes from; null = nobody is ahead of us. */
+  /** How recent the view's objects are; null = no replica can be ahead of this one. */
   readonly dated: () => Dated | null;
   /** Units about which the proxy said something new; `all` when the session joined, left or counts differently. */
   readonly changed: (units: readonly string[] | 'all') => void;
@@ -79,7 +79,7 @@ export interface SessionSeat {
 
 export type SessionPhase = 'hello' | 'table' | 'open' | 'closed';
 
-/** A table is of what a view has or had: so many entries and characters, beside twice those that there are. */
+/** Limits on a proxy's table: this many entries and characters, plus twice those of the current units. */
 const tableBounds = { entries: 100_000, characters: 32 * 1024 * 1024 };
 
 export class Session {
@@ -198,7 +198,7 @@ export class Session {
     this.outgoing.pump();
   }
 
-  /** The secret of session tickets is another one. */
+  /** Sends the session ticket secret after it has changed. */
   tellTickets(): void {
     if (this.phase === 'closed' || this.minor < ticketsSince) return;
     const message = this.kit.tickets(this.view);
@@ -211,7 +211,7 @@ export class Session {
     this.outlet.send({ type: 'fleet', topic, values: { ...values }, proxies });
   }
 
-  /** It counts only once it acknowledges something. */
+  /** Excludes the session from status until it acknowledges something. */
   doubt(): void {
     this.quarantined = true;
     this.counts.quarantines++;
@@ -309,7 +309,7 @@ export class Session {
     if (expected === 'nothing') return;
     this.counts.acks++;
     const counts = this.quarantined || this.outgoing.ackedSeq === -1;
-    // Nobody refuses what he does not get.
+    // A proxy cannot reject a unit that it does not receive.
     const units = this.rejections.replace(rejected.filter(({ unit }) => this.view.has(unit)));
     if (expected === 'change') {
       addAll(units, this.outgoing.acked());
@@ -330,7 +330,7 @@ export class Session {
     if (this.phase !== 'open') return;
     this.outgoing.stop();
     this.timer('ack', 0, null);
-    // The first time the table may have been wrong; a second time the bytes themselves do not suit this proxy.
+    // The first nack may mean a wrong table. A second means that this proxy cannot read the content itself.
     if (this.nacksInRow < 2) return this.askTable();
     this.stalledAt = this.view.seq;
     this.quarantine();
@@ -345,7 +345,7 @@ export class Session {
       if (!sameIdentity(identity, this.identity)) return this.end('the new token is of another identity');
       if (this.phase !== 'closed') this.expire(identity);
     } catch (error) {
-      // Could not find out: what holds now holds until it expires.
+      // Verification was inconclusive, so the current identity stays valid until it expires.
       this.kit.log.warn({ session: this.id, err: error }, 'token could not be verified');
     } finally {
       this.renewing = false;
@@ -373,7 +373,7 @@ export class Session {
 }
 
 function sameIdentity(a: VerifiedIdentity, b: VerifiedIdentity): boolean {
-  // A Pod that took the place of another bears its name and is none of ours.
+  // A replacement Pod can have the same name but is a different identity.
   return a.name === b.name && a.pod?.uid === b.pod?.uid && sameItems(a.audiences, b.audiences);
 }
 

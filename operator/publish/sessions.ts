@@ -22,7 +22,7 @@ import { Views } from './views.ts';
 export interface SessionsOptions {
   readonly log: Log;
   readonly build: string;
-  /** What status is to hear (operator/status/acks.ts). */
+  /** Reports acks to status (operator/status/acks.ts). */
   readonly onAcks?: (acks: AckState, units: readonly string[] | 'all') => void;
   readonly clock?: Clock;
   readonly random?: () => number;
@@ -59,7 +59,7 @@ export interface AnswerRow {
   readonly error: string;
 }
 
-/** Who else wants to know (operator/peers). */
+/** An additional observer of the sessions (operator/peers). */
 export interface SessionsObserver {
   /** Proxies of other replicas, which status counts as well. */
   others(): readonly SessionAcks[];
@@ -101,7 +101,7 @@ export class Sessions {
   open(identity: VerifiedIdentity, outlet: Outlet, renew: Renew): Session | null {
     const { clock, random, log, times, build, maxSessions } = this.options;
     if (this.sessions.size >= maxSessions) return null;
-    // Files of tokens know no Pods: whoever has one may open as many sessions as he likes.
+    // Tokens from a file are not bound to a Pod, so no per-Pod limit applies.
     const pod = identity.pod?.uid;
     if (pod !== undefined && !this.seats.mayOpen(pod)) return null;
     const id = randomBytes(8).toString('hex');
@@ -153,7 +153,7 @@ export class Sessions {
     for (const session of this.sessions.values()) if (changed.has(session.view)) session.poke();
   }
 
-  /** Sessions of TLS clients are resumed by whichever proxy of a fleet they come to. */
+  /** Distributes the secret that lets TLS clients resume a session at any proxy of a fleet. */
   shareTickets(secret: TicketSecret): void {
     this.tickets.secret = secret;
     for (const session of this.sessions.values()) session.tellTickets();
@@ -194,7 +194,7 @@ export class Sessions {
     return { sessions: [...this.opened().map(acksOf), ...(this.observer?.others() ?? [])] };
   }
 
-  /** By what proxies tell which of two replicas is behind. */
+  /** Sets the source of the versions that proxies use to detect a lagging replica. */
   date(dated: () => Dated | null): void {
     this.dated = dated;
   }
@@ -204,7 +204,7 @@ export class Sessions {
     this.observer = observer;
   }
 
-  /** What proxies of other replicas said, which the observer knows. */
+  /** Called by the observer when acks from other replicas' proxies change. */
   othersChanged(units: readonly string[] | 'all'): void {
     this.options.onAcks(this.acks(), units);
   }

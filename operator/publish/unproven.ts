@@ -1,10 +1,10 @@
-// Proxies that come again and again and never acknowledge anything: each new session would have ten seconds of its own, and
-// several such proxies together would keep what is new from ever being programmed. After three sessions in a row without an
-// acknowledgement, the first of them longer ago than a proxy is given to answer, its next one counts only from an ack on.
+// Tracks proxies that keep reconnecting without acknowledging anything. Each new session would get another ten seconds,
+// so a few such proxies could keep changes from ever becoming Programmed. After three consecutive sessions without an
+// ack, spanning more than the ack timeout, a proxy's next session counts only once it acknowledges.
 
 /** Sessions in a row. */
 const enough = 3;
-/** Milliseconds after which one that stayed away is as good as new. */
+/** Milliseconds of absence after which a proxy's record is forgotten. */
 const forgetMs = 60_000;
 
 interface Record {
@@ -16,7 +16,7 @@ interface Record {
 export class Unproven {
   private readonly patienceMs: number;
   private readonly most: number;
-  /** By Pod, or name where there is none; the one that was seen last is last. */
+  /** By Pod, or by name without one; least recently seen first. */
   private readonly records = new Map<string, Record>();
 
   /** `most`: as many as there may be sessions. */

@@ -1,11 +1,11 @@
-// Who is at the other end of a push connection. One interface for the token file of a laptop and for ServiceAccount
-// tokens: what a session may see follows from this answer alone, never from what a proxy says of itself.
+// Authenticates the peer of a push connection, with one interface for token files and ServiceAccount tokens. Only this
+// result determines what a session may see, never the proxy's own claims.
 
 export interface VerifiedIdentity {
   readonly name: string;
   /** Audiences whose listeners it may see. */
   readonly audiences: readonly string[];
-  /** How long the answer holds, null = as long as the connection. */
+  /** How long the identity stays valid; null = for the whole connection. */
   readonly validForMs: number | null;
   /** Where it runs, in a cluster. */
   readonly pod?: PodIdentity;

@@ -15,11 +15,11 @@ import { History, type Changed } from './history.ts';
 import { namesLiveUnit, reducedUnit, type KnownUnit, type UnitStep, type UnitTables } from './known-unit.ts';
 
 interface Member {
-  /** What this view counted for it, so that leaving takes back exactly that. */
+  /** The references that this view counted for the unit, so that removal releases exactly those. */
   readonly references: readonly string[];
   readonly hash: string;
   readonly live: boolean;
-  /** Endpoints of which one could be asked since they came. */
+  /** True for endpoints that have had a usable address since they were added. */
   readonly filled: boolean;
   /** The step at which it came or changed. */
   since: number;
@@ -177,7 +177,7 @@ export class View {
       const { references, live } = unit;
       const filled = before?.filled === true || hasEndpoints(unit.unit);
       this.members.set(name, { references, live, filled, hash: unit.unit.hash, since: 0 });
-      // First what is new, then what is old: what both refer to never leaves in between.
+      // Count the new references before releasing the old ones, so that shared units never leave the view.
       for (const reference of references) this.count(reference);
     } else {
       this.members.delete(name);

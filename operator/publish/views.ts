@@ -2,7 +2,7 @@
 // every view; the cost follows the delta and not the number of units. Views are made when the first session asks for
 // one, and the few that nobody uses are kept for a while, because proxies come back.
 //
-// What a view is stands in view.ts. This file only keeps the tables that all views share.
+// Views are defined in view.ts. This file only keeps the tables that they share.
 
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { protocolVersion } from '#proxy/contract/messages.ts';
@@ -14,7 +14,7 @@ const idleViews = 8;
 
 export class Views {
   private readonly units = new Map<string, KnownUnit>();
-  /** Listener → the owners that hang on it. */
+  /** Listener → the owners attached to it. */
   private readonly ownersOf = new Map<string, Set<string>>();
   private readonly listenerNames = new Set<string>();
   /** In order of last use, so that the first without sessions is the one to drop. */
@@ -63,7 +63,7 @@ export class Views {
     return this.views.values();
   }
 
-  /** Removes first: a name that is removed and stated in one delta exists afterwards. */
+  /** Removals go first, so a name that is both removed and upserted in one delta exists afterwards. */
   private take(delta: CompileDelta): UnitStep[] {
     const steps = new Map<string, UnitStep>();
     const step = (name: string, after: KnownUnit | undefined): void => {

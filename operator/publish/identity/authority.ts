@@ -20,15 +20,15 @@ export const authorityLifeMs = 3650 * day;
 export const serverLifeMs = 397 * day;
 
 export interface Authority {
-  /** PEM that proxies trust; more than one certificate while one is exchanged for another. */
+  /** The PEM bundle that proxies trust. It has more than one certificate during a rotation. */
   readonly certificate: string;
-  /** Where that is, for messages. */
+  /** The bundle's location, for messages. */
   readonly path: string;
   /** A fresh server certificate for these names beside the operator's own. */
   issue(names: readonly string[]): KeyedCertificate;
-  /** A secret that all replicas come to by themselves, another one for each purpose and authority. */
+  /** A secret that every replica derives independently, distinct for each purpose and CA. */
   derive(purpose: string): string;
-  /** Calls back when another certificate issues or is trusted: what was issued before is to be issued anew. */
+  /** Calls `listener` when the issuing or trusted certificates change. Existing certificates must then be reissued. */
   onChange(listener: () => void): () => void;
 }
 
@@ -37,7 +37,7 @@ export async function openAuthority(stateDir: string): Promise<Authority> {
   const path = join(stateDir, 'ca.pem');
   const keyPath = join(stateDir, 'ca.key');
   if ((await readPrivateFile(keyPath)) === null) await create(path, keyPath);
-  // Both from the one private file, so that a certificate that someone exchanged is noticed and not served.
+  // Read both from the private file, so that a replaced certificate is detected rather than served.
   const stored = (await readPrivateFile(keyPath)) ?? '';
   const at = stored.indexOf('-----BEGIN CERTIFICATE-----');
   if (at <= 0)
@@ -59,7 +59,7 @@ export async function openAuthority(stateDir: string): Promise<Authority> {
   };
 }
 
-/** Of the private key, which it does not tell. */
+/** Derives a secret from the private key without revealing the key. */
 export function derivedFrom({ key }: KeyedCertificate, purpose: string): string {
   return Buffer.from(hkdfSync('sha256', key, '', `easegress ${purpose}`, 32)).toString('hex');
 }
@@ -70,7 +70,7 @@ async function create(path: string, keyPath: string): Promise<void> {
     await writeFile(path, made.certificate, { mode: 0o644 });
 }
 
-/** From a day earlier: the clock of a node may be hours ahead of those of the others. */
+/** Backdated by a day, because one node's clock may be hours ahead of the others. */
 export function validity(ms: number, now = Date.now()): Validity {
   return { from: new Date(now - 86_400_000), to: new Date(now + ms) };
 }
@@ -79,7 +79,7 @@ async function readOrNull(path: string): Promise<string | null> {
   try {
     return await readFile(path, 'utf8');
   } catch {
-    // Absent or unreadable: it is written anew, and that says what is wrong.
+    // A missing or unreadable file is rewritten, and that write reports any error.
     return null;
   }
 }

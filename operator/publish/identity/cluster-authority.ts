@@ -1,7 +1,7 @@
-// The operator's certificate authority in a cluster. Its keys are in the Secret `<release>-ca`, what proxies trust in
-// the ConfigMap of the same name, both made by whichever replica comes first. Every replica watches them and issues its
-// own server certificate; only the leader changes what is there, step by step (key-ring.ts). To have the authority
-// exchanged, annotate the Secret with `easegress.megaease.com/rotate` (any value), or delete it.
+// The operator's CA in a cluster. Its keys are in the Secret `<release>-ca` and the proxies' trust bundle in the
+// ConfigMap of the same name; the first replica creates both. Every replica watches them and issues its own server
+// certificate. Only the leader changes them, step by step (key-ring.ts). To rotate the CA, annotate the Secret with
+// `easegress.megaease.com/rotate` (any value), or delete it.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
@@ -35,12 +35,12 @@ const marks = {
 } as const;
 
 const tenMinutes = 600_000;
-/** How often is looked whether a step is due, and how soon a write that failed is tried again. */
+/** Interval for checking whether a rotation step is due, and for retrying a failed write. */
 const lookMs = 5_000;
 
 export interface ClusterAuthority extends Authority, Disposable {}
 
-/** Resolves when there is an authority and proxies are told what to trust. */
+/** Resolves once a CA exists and its trust bundle is published. */
 export async function openClusterAuthority(options: ClusterAuthorityOptions): Promise<ClusterAuthority> {
   const authority = new RingKeeper(options);
   try {
@@ -117,7 +117,7 @@ class RingKeeper implements ClusterAuthority {
     this.announced[Symbol.dispose]();
   }
 
-  /** What the Secret says holds; while it says nothing that can be used, what it said before. */
+  /** Loads the Secret. While it is unusable, its previous content stays in effect. */
   private read(): void {
     const ring = readRing(this.secret);
     if (ring === null) return;
@@ -151,7 +151,7 @@ class RingKeeper implements ClusterAuthority {
     const { secret, announced } = this;
     const { leadership, log } = this.options;
     if (secret.current === undefined || announced.current === undefined) return;
-    // What is missing is made by anybody: at the first start nobody leads yet.
+    // Any replica may create missing objects, because there is no leader at the first start.
     const known = readRing(secret);
     if (known === null || leadership.mayWrite()) {
       if (known === null && secret.current !== null) {
@@ -166,7 +166,7 @@ class RingKeeper implements ClusterAuthority {
     await announced.write({ annotations: {}, data: { 'ca.crt': bundle } });
   }
 
-  /** The API server's, by which tokens are judged too: a replica whose clock is years off must not end the authority. */
+  /** The API server's time, as for tokens. A replica whose clock is years off must not expire the CA. */
   private get now(): number {
     return this.options.client.serverClock.now();
   }
@@ -206,7 +206,7 @@ function contentOf({ issuing, next, nextFrom, former, formerUntil }: KeyRing): O
   };
 }
 
-/** Null when nothing that can issue is in it. A next or former one that cannot be read is none. */
+/** Null if the Secret has no usable issuing CA. An unreadable next or former CA counts as absent. */
 function readRing(secret: OwnObject): KeyRing | null {
   const pair = (name: string): KeyedCertificate | null => {
     const [certificate, key] = [secret.text(`${name}.crt`), secret.text(`${name}.key`)];

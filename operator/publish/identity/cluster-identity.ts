@@ -22,9 +22,9 @@ export interface ClusterIdentityOptions {
   readonly release: string;
   /** Empty = `<release>-proxy` here. */
   readonly proxies: readonly { readonly namespace: string; readonly name: string; readonly fleet: string }[];
-  /** What this replica shows to the leader; '' = it has none. */
+  /** The token that this replica presents to the leader; '' = none. */
   readonly ownToken: string;
-  /** Without rights in the whole cluster nobody can be asked to review tokens. */
+  /** TokenReviews are unavailable without cluster-wide permissions. */
   readonly namespaced: boolean;
   readonly leadership: Leadership;
   readonly clock: Clock;
@@ -35,9 +35,9 @@ export interface ClusterIdentityOptions {
 
 export interface ClusterIdentity extends Disposable {
   readonly authority: ClusterAuthority;
-  /** Of proxies. */
+  /** Verifies proxies. */
   readonly push: ServiceAccountVerifier;
-  /** Of the other replicas. */
+  /** Verifies the other replicas. */
   readonly peers: ServiceAccountVerifier;
   /** Calls back with the fleet's secret of session tickets, and with each that follows it. */
   shareTickets(share: (secret: TicketSecret) => void): Disposable;
@@ -45,7 +45,7 @@ export interface ClusterIdentity extends Disposable {
 
 export async function openClusterIdentity(options: ClusterIdentityOptions): Promise<ClusterIdentity> {
   const { client, namespace, release, namespaced, clock, log } = options;
-  // Tokens begin and end in the time of whoever issues them.
+  // Token validity is measured on the issuer's clock.
   const now = (): number => client.serverClock.now();
   const signed = signedTokens(client, now, clock);
   const check = namespaced ? signed.check : tokenReview(client);
@@ -62,7 +62,7 @@ export async function openClusterIdentity(options: ClusterIdentityOptions): Prom
   const usual = [{ namespace, name: `${release}-proxy`, fleet: 'default' }];
   const proxies = options.proxies.length === 0 ? usual : options.proxies;
   const authority = await openClusterAuthority(options);
-  // So that the keys are there when the API server is not.
+  // Fetch the keys now, so that they are available during an API server outage.
   const warming = signed.warm().catch((error: unknown) => {
     log.warn({ err: error }, 'cannot read the keys of ServiceAccount tokens; retrying when they are needed');
   });
@@ -81,7 +81,7 @@ export async function openClusterIdentity(options: ClusterIdentityOptions): Prom
   };
 }
 
-/** That of the replicas, all of which have the same; its name is for whoever installs them to choose. */
+/** The ServiceAccount that all replicas share. Its name is chosen at installation. */
 export function replicaAccount({
   namespace,
   release,

@@ -1,4 +1,4 @@
-// What the operator counts about tokens that were shown to it.
+// The operator's token verification metrics.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { ServiceAccountVerifier } from './service-account.ts';

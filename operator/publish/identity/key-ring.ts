@@ -1,11 +1,11 @@
-// How an authority is exchanged for another so that nobody is ever away: what is known of it, and the next step. Pure:
-// who keeps it, and when, is cluster-authority.ts's part.
+// The state and the next step of a CA rotation without downtime. Pure: cluster-authority.ts stores the state and
+// schedules the steps.
 //
 //   issuing ──asked, or its end is near──▶ issuing + next ──announced, then 10 min──▶ next issues + former ──10 min──▶ issuing
 //                                          proxies trust both                         proxies trust both
 //
-// Proxies read what they trust from a mounted ConfigMap, which the kubelet brings up to date within a minute or two.
-// So the next one must have been announced for a while before anything shows a certificate of it.
+// Proxies read their trust bundle from a mounted ConfigMap, which the kubelet updates within a minute or two. The next
+// CA must therefore be announced for a while before any server presents a certificate from it.
 
 import { X509Certificate } from 'node:crypto';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
@@ -22,21 +22,21 @@ export interface KeyRing {
 
 export interface RingFacts {
   readonly now: number;
-  /** What proxies are told to trust, as it stands on the API server. */
+  /** The proxies' trust bundle as stored in the API server. */
   readonly announced: string;
-  /** Somebody wants another one. */
+  /** A rotation was requested. */
   readonly asked: boolean;
-  /** What issued until now, in this process; null = nothing yet. */
+  /** The CA that this process has issued with so far; null = none yet. */
   readonly remembered: KeyedCertificate | null;
   /** Milliseconds for which two are trusted side by side. */
   readonly overlapMs: number;
   readonly create: () => KeyedCertificate;
 }
 
-/** Long before: an operator that is not running then cannot do it. */
+/** Renew well before expiry, in case the operator is not running at that time. */
 export const renewBeforeMs = 90 * 86_400_000;
 
-/** PEM of all that is to be trusted. */
+/** The trust bundle as PEM. */
 export function bundleOf({ issuing, next, former }: KeyRing): string {
   return issuing.certificate + (next?.certificate ?? '') + former;
 }
@@ -56,7 +56,7 @@ export function turned(ring: KeyRing | null, facts: RingFacts): KeyRing {
   return asked || near ? { ...ring, next: create(), nextFrom: null } : ring;
 }
 
-/** Whoever deletes the Secret wants another authority; what it issued stays good until proxies know the other one. */
+/** Deleting the Secret requests a new CA. The old CA's certificates stay valid until proxies trust the new one. */
 function created({ now, remembered, create }: RingFacts): KeyRing {
   const none = { next: null, nextFrom: null, former: '', formerUntil: 0 };
   if (remembered === null || endOf(remembered) <= now) return { ...none, issuing: create() };

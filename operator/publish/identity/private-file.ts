@@ -20,7 +20,7 @@ export async function readPrivateFile(path: string): Promise<string | null> {
   }
 }
 
-/** Creates the file, whole: a full disk or a sudden end leaves none. False when another process was first. */
+/** Creates the file atomically: a full disk or a crash leaves none. False if another process created it first. */
 export async function createPrivateFile(path: string, content: string): Promise<boolean> {
   const unfinished = `${path}.${process.pid}`;
   try {

@@ -1,6 +1,6 @@
-// What each address may cause of reviews: so many at a time, and so many that end in a refusal, which come back with time.
-// Whoever forges tokens uses up his own share; proxies, whose tokens are good, use up none. Bounded: the addresses that
-// asked longest ago are forgotten.
+// Per-address limits on TokenReviews: concurrent reviews, and a budget of refusals that refills over time. A peer that
+// forges tokens exhausts only its own budget, and proxies with valid tokens use none. The table is bounded and evicts
+// the least recently seen addresses.
 
 export const reviewBounds = { running: 4, refused: 10, refusedEveryMs: 2_000, addresses: 4096 };
 export type ReviewBounds = typeof reviewBounds;
@@ -27,7 +27,7 @@ export class ReviewShares {
     return this.shares.size;
   }
 
-  /** False = its share is used up. Else ended() is to be called once. */
+  /** Returns false if the address is at its limit. Otherwise call ended() exactly once. */
   begin(address: string): boolean {
     const { running, refused, addresses } = this.bounds;
     const share = this.shareOf(address) ?? { running: 0, left: refused, at: this.now() };

@@ -1,12 +1,12 @@
-// Who is at the other end in a cluster: the Pod that a ServiceAccount token was made for, by the API server's word.
-// What it may see follows from its ServiceAccount. One for proxies (`easegress-push`), one for the other replicas
-// (`easegress-peer`).
+// Authenticates a peer in a cluster as the Pod that its ServiceAccount token is bound to, according to the API server.
+// The ServiceAccount determines what it may see. There is one verifier for proxies (`easegress-push`) and one for other
+// replicas (`easegress-peer`).
 //
 //   token ─▶ for us, of an allowed account, not over? ─▶ review, at most 60 s old ─▶ identity until the token ends
 //              refused lately? share of its address?       └─ nobody answers ─▶ an older one, else the signature
 //
-// While nobody answers, a token that this replica never saw passes by its signature, issuer, audience, times and the Pod
-// that it names (signed-token.ts): what nobody can tell then is whether that Pod is still there, for as long as the token.
+// While the API server is unreachable, a token new to this replica is verified by its signature, issuer, audience,
+// validity and Pod claim (signed-token.ts). A deleted Pod then goes undetected, at most until its token expires.
 
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -23,15 +23,15 @@ export interface AllowedAccount {
 }
 
 export interface ServiceAccountOptions {
-  /** That the token must be for. */
+  /** The audience that the token must have. */
   readonly audience: string;
   readonly accounts: readonly AllowedAccount[];
   readonly check: TokenCheck;
-  /** Asked when `check` cannot find out and nothing is remembered. */
+  /** Used when `check` cannot decide and no result is cached. */
   readonly fallback?: TokenCheck;
-  /** Milliseconds since 1970, as whoever issues tokens has them: when one ends. */
+  /** The issuer's time in milliseconds since 1970, for token expiry. */
   readonly now: () => number;
-  /** How old it is what is remembered: that a time of day is set anew makes nothing younger. */
+  /** Measures the age of cached results, unaffected by changes to the wall clock. */
   readonly clock: Pick<Clock, 'now'>;
   readonly log: Log;
 }
@@ -39,12 +39,12 @@ export interface ServiceAccountOptions {
 export interface ReviewCounts {
   accepted: number;
   refused: number;
-  /** That nobody could answer. */
+  /** Reviews that could not be completed. */
   failed: number;
-  /** Answered by what was known from before, because nobody could answer. */
+  /** Served from the cache because the review could not be completed. */
   remembered: number;
   fallback: number;
-  /** Put off: the share of its address, or of all, was used up. */
+  /** Deferred because the per-address or global limit was reached. */
   shed: number;
   /** Reviews that are remembered now. */
   kept: number;
@@ -57,10 +57,10 @@ export interface ServiceAccountVerifier extends IdentityVerifier {
 }
 
 const freshMs = 60_000;
-/** A Pod may be so new that the API server does not know it everywhere. */
+/** Short, because a new Pod may not be known to every API server yet. */
 const refusedMs = 10_000;
 const mostKept = 10_000;
-/** Strangers may show what they like: so many are asked about at a time. */
+/** Limits concurrent reviews, since unauthenticated peers can present any token. */
 const mostAtOnce = 64;
 /** Timers hold no more than 24 days; a session ends long before. */
 const longestMs = 86_400_000;
@@ -71,7 +71,7 @@ interface Review {
   readonly expires: number;
 }
 
-/** It could not be found out who that is. */
+/** The token's owner could not be determined. */
 class ReviewError extends Error {}
 
 export function serviceAccountVerifier(options: ServiceAccountOptions): ServiceAccountVerifier {
@@ -92,7 +92,7 @@ class Verifier implements ServiceAccountVerifier {
   private readonly options: ServiceAccountOptions;
   /** By the token's digest, least recently reviewed first. */
   private readonly reviews = new Map<string, Review>();
-  /** Digest of a token that was refused → until when it is. Oldest first. */
+  /** Digest of a refused token → when the cached refusal expires. Oldest first. */
   private readonly refusals = new Map<string, number>();
   private readonly shares: ReviewShares;
   private readonly running = new Map<string, Promise<TokenOwner | null>>();
@@ -216,7 +216,7 @@ class Verifier implements ServiceAccountVerifier {
     if (this.reviews.size > mostKept) this.forget();
   }
 
-  /** What has ended, and when that is not enough the oldest. */
+  /** Evicts expired entries, then the oldest if that is not enough. */
   private forget(): void {
     const now = this.options.now();
     for (const [key, { expires }] of this.reviews) if (expires <= now) this.reviews.delete(key);

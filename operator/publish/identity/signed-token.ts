@@ -1,7 +1,7 @@
-// Finds out whose a token is without a TokenReview, for operators that may not make one (with `--namespace`) and for
-// the time in which the API server does not answer: the signature is checked with the API server's own keys, and the
-// Pod must be there. Keys are kept, so that a signature can be judged while the API server is away; a Pod that nobody
-// can ask about then counts as there, for a review that was made earlier would as well. The only door to `jose`.
+// Verifies a token without a TokenReview, for operators that may not create one (`--namespace`) and during API server
+// outages. The signature is checked with the API server's keys, and the Pod must exist. Keys are cached for outages. A
+// Pod that cannot be looked up then counts as existing, as it would with a cached review. This is the operator's entry
+// point to `jose`.
 
 import { createLocalJWKSet, errors, jwtVerify, type JSONWebKeySet } from 'jose';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
@@ -9,12 +9,12 @@ import { readClaims, type TokenClaims } from './token-claims.ts';
 import type { TokenCheck } from './token-owner.ts';
 
 const patienceMs = 3_000;
-/** Keys are exchanged rarely, and one that is unknown makes us look at once, but not more often than this. */
+/** Keys rotate rarely. An unknown key triggers an immediate fetch, but at most once in this interval. */
 const shortestKeepMs = 10_000;
 const longestKeepMs = 600_000;
-/** The API server gives a Pod that is going that much longer. */
+/** The API server allows a terminating Pod this much extra time. */
 const leewayMs = 60_000;
-/** So far the API server's clock may be ahead of ours: tokens are shown as soon as they are made. */
+/** How far the API server's clock may be ahead of ours. Tokens are presented as soon as they are issued. */
 const clockSeconds = 60;
 const algorithms = ['RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
 
@@ -30,7 +30,7 @@ export interface SignedTokens {
   warm(): Promise<void>;
 }
 
-/** `now`: of whoever issues tokens, since 1970. */
+/** `now` is the issuer's time since 1970. */
 export function signedTokens(client: ApiClient, now: () => number, clock: { now(): number }): SignedTokens {
   let kept: Keys | null = null;
   const fetchKeys = async (): Promise<Keys> => {
@@ -48,7 +48,7 @@ export function signedTokens(client: ApiClient, now: () => number, clock: { now(
       kept = await fetchKeys();
     } catch (error) {
       if (kept === null) throw error;
-      // Those that we have may still be right; whether they are, the signature tells.
+      // The cached keys may still be valid; the signature check decides.
     }
     return kept;
   };

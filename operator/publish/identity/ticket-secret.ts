@@ -1,6 +1,6 @@
-// Where the secret of session tickets comes from in a cluster: the Secret `<release>-tickets`, which the leader makes
-// and makes anew every twelve hours, so that what a proxy's memory gave away is of no use for long. Every replica
-// watches it and hands it to its proxies. Without it each proxy has a secret of its own, and nothing else is lost.
+// The source of the session ticket secret in a cluster: the Secret `<release>-tickets`. The leader creates it and
+// replaces it every twelve hours, so a secret leaked from a proxy's memory soon expires. Every replica watches it and
+// passes it to its proxies. Without it each proxy uses its own secret, and nothing else is affected.
 
 import { epochAt, newTicketSecret, secretBytes, type TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
@@ -11,13 +11,13 @@ export interface TicketSourceOptions extends Omit<OwnObjectOptions, 'kind' | 'na
   readonly leadership: Leadership;
   /** Milliseconds since 1970. */
   readonly wallClock: () => number;
-  /** Called with each one that is there. */
+  /** Called with each secret that is read. */
   readonly share: (secret: TicketSecret) => void;
 }
 
 const lookMs = 30_000;
 
-/** Begins at once; who shares nothing yet is not waited for. */
+/** Starts immediately, without waiting for the first secret. */
 export function startTicketSource(options: TicketSourceOptions): Disposable {
   const { release, leadership, wallClock, share, clock, log } = options;
   const name = `${release}-tickets`;
@@ -64,7 +64,7 @@ export function startTicketSource(options: TicketSourceOptions): Disposable {
   };
 }
 
-/** Null for what is none: the leader makes another. */
+/** Returns null for an invalid secret, which the leader then replaces. */
 function read(object: OwnObject): TicketSecret | null {
   const [epoch, secret] = [object.text('epoch'), object.text('secret')];
   if (!/^\d{1,9}$/.test(epoch) || !/^[0-9a-f]+$/.test(secret) || secret.length !== 2 * secretBytes) return null;

@@ -1,5 +1,5 @@
-// What a ServiceAccount token says of itself. Nothing is believed because of this alone: it tells what need not be asked
-// about, and, of a token that was verified, when it ends.
+// The claims of a ServiceAccount token. They are never trusted on their own: they serve to skip pointless reviews and
+// to read the expiry of a verified token.
 
 export interface TokenClaims {
   readonly audiences: readonly string[];
@@ -14,7 +14,7 @@ export interface TokenClaims {
 /** A token of the API server has about 1 KiB. */
 const longestToken = 16 * 1024;
 
-/** Null for what is no token of a ServiceAccount that is bound to a Pod. */
+/** Returns null unless this is a Pod-bound ServiceAccount token. */
 export function claimsOf(token: string): TokenClaims | null {
   if (token.length > longestToken) return null;
   const parts = token.split('.');
@@ -28,7 +28,7 @@ export function claimsOf(token: string): TokenClaims | null {
   return readClaims(payload);
 }
 
-/** Of a payload that was parsed already. */
+/** Reads the claims from a parsed payload. */
 export function readClaims(payload: unknown): TokenClaims | null {
   const claims = mappingOf(payload);
   const own = mappingOf(claims['kubernetes.io']);

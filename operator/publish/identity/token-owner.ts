@@ -1,4 +1,4 @@
-// Whose a token is, and the two ways of finding out (token-review.ts, signed-token.ts).
+// A token's owner, and the interface of the two checks that determine it (token-review.ts, signed-token.ts).
 
 export interface TokenOwner {
   readonly namespace: string;
@@ -7,5 +7,5 @@ export interface TokenOwner {
   readonly podUid: string;
 }
 
-/** Null = it is nobody's whom we know. Rejects when that cannot be found out. */
+/** Resolves with null if the token has no known owner. Rejects if the check could not be completed. */
 export type TokenCheck = (token: string, audience: string) => Promise<TokenOwner | null>;

@@ -1,5 +1,4 @@
-// Asks the API server whose token that is (TokenReview). What it answers is the identity; the token's own words are not
-// looked at here.
+// Identifies a token's owner with a TokenReview. Only the API server's response counts, not the token's own claims.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { TokenCheck, TokenOwner } from './token-owner.ts';
@@ -27,7 +26,7 @@ export function tokenReview(client: ApiClient): TokenCheck {
   };
 }
 
-/** Null unless the review says all of it: that the token is good, for us, and of which Pod. */
+/** Null unless the review confirms that the token is valid, has our audience and is bound to a Pod. */
 export function ownerIn(answer: unknown, audience: string): TokenOwner | null {
   const status = mappingOf(mappingOf(answer)['status']);
   const audiences = status['audiences'];
