@@ -1,5 +1,5 @@
-// Flags of an operator that runs in a cluster: which release it is of, which Pod it is, and who its proxies are.
-// Objects that it makes bear the release's name as a prefix and lie in its own namespace.
+// Flags of an operator in a cluster: its release, its Pod and the identity of its proxies. The objects that it creates
+// are in its own namespace and have the release name as a prefix.
 
 import { z } from 'zod';
 
@@ -7,7 +7,7 @@ const labelField = z
   .string()
   .regex(/^[a-z0-9]([-a-z0-9]{0,51}[a-z0-9])?$/, 'a name of at most 53 lower-case letters, digits and hyphens');
 
-/** `namespace/name` of a ServiceAccount, with `=fleet` behind it when its proxies are of another fleet than `default`. */
+/** `namespace/name` of a ServiceAccount, followed by `=fleet` if its proxies are not in the `default` fleet. */
 const accountPattern = /^([a-z0-9][-a-z0-9]*)\/([a-z0-9][-.a-z0-9]*)(?:=([A-Za-z0-9][-.A-Za-z0-9]*))?$/;
 
 export interface ProxyAccount {

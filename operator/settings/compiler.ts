@@ -1,4 +1,4 @@
-// What compile is told by the flags of an operator: over a folder as in files, over a cluster with the ports of the fleet.
+// Derives compile options from the operator's flags: file mode for a folder, the fleet's ports for a cluster.
 
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { ingressOptionsOf } from './ingress.ts';

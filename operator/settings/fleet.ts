@@ -1,5 +1,5 @@
-// Flags of the operator about its fleet in a cluster: the ports that proxies have, and which objects are for them. The
-// chart renders them from `proxy.ports`. A folder of manifests has no fleet that states ports.
+// Operator flags that describe the fleet in a cluster: the proxies' ports and the objects that they serve. The chart
+// renders them from `proxy.ports`. They do not apply to a folder of manifests.
 
 import { z } from 'zod';
 import { readFleetPorts, type FleetPort } from '#operator/resources/fleet-port.ts';
@@ -28,7 +28,7 @@ export const fleetFields = {
     .describe('className of the HTTPServers to serve'),
 };
 
-/** Ingresses can be served only on ports that there are. Null = they fit. */
+/** Ingresses can be served only on the fleet's ports. Returns null if the settings agree. */
 export function ingressPortFault(settings: {
   readonly kubernetes: boolean;
   readonly fleetPorts: readonly FleetPort[];
@@ -50,7 +50,7 @@ export function ingressPortFault(settings: {
   return null;
 }
 
-/** A Secret that may not be read would be missing for ever. Null = it may. */
+/** A Secret that the operator may not read would be missing forever. Returns null if it is readable. */
 export function certificateFault(settings: {
   readonly namespace: readonly string[];
   readonly defaultCertificate: string;

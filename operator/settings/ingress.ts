@@ -1,4 +1,4 @@
-// Flags of the operator about Ingress, and what compile makes of them. They are few: what one Ingress wants stands in it.
+// The operator's Ingress flags and the compile options derived from them. Per-Ingress settings belong in the Ingress.
 
 import { z } from 'zod';
 import { flagOf, oneOf, readSettings } from '#proxy/process/flags.ts';
@@ -72,7 +72,7 @@ export const ingressFields = {
 
 type IngressSettings = z.infer<z.ZodObject<typeof ingressFields>>;
 
-/** Of a folder, or of a cluster, where classes are read unless only some namespaces are. */
+/** Options for a folder or a cluster. In a cluster, IngressClasses are read unless only some namespaces are watched. */
 export function ingressOptionsOf(
   settings: IngressSettings & { readonly kubernetes: boolean; readonly namespace: readonly string[] },
 ): IngressOptions {

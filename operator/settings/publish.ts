@@ -1,5 +1,5 @@
-// Flags of the operator about the address that Ingresses get in their status: at most one says where it comes from, and
-// without one none is written.
+// Operator flags that select the address published in Ingress status. At most one may be set; without one, no address
+// is written.
 
 import { z } from 'zod';
 import { isAddress } from '#operator/status/writing/addresses.ts';

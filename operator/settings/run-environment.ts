@@ -1,5 +1,5 @@
-// What `easegress run` takes for granted when a person watches it: lines to read, and an end without waiting for load
-// balancers that are not there. Flags and the environment say otherwise.
+// Interactive defaults for `easegress run`: readable logs, and a shutdown that does not wait for load balancers. Flags
+// and environment variables override them.
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

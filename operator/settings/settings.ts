@@ -86,7 +86,7 @@ export const operatorSettingsSchema = z
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
   });
 
-/** Objects come from one place. */
+/** Only one source of objects may be configured. */
 function sourceFault(settings: {
   readonly files: string;
   readonly kubernetes: boolean;
