@@ -1,7 +1,6 @@
-// Tells a person what changed: the conditions of objects and the findings about files, a line each. What passes within
-// a moment (pending, until the proxies have answered) is not told, only where it came to rest. Bounded: of very many
-// changes at once the first are printed and the others counted, the debug page has them all. Every edit has a line, also
-// when the object is as well as it was.
+// Prints changes to object conditions and file findings, one line each. Transient states, such as pending until the
+// proxies acknowledge, are skipped. Of a large batch, the first changes are printed and the rest counted; the debug
+// page has them all. Every edit gets a line, even if the object's status is unchanged.
 
 import { keyOf } from '#operator/resources/object.ts';
 import type { Store } from '#operator/store/store.ts';
