@@ -1,6 +1,5 @@
-// What a filter kind says about itself without running: fields, declared results, which part of its spec are pools
-// of upstream servers, what protects and what is not built yet. The operator sees only this. Shared code asks these
-// properties and never for a kind by name.
+// The static description of a filter kind: its fields, results and upstream pools, which parts protect, and which are
+// not implemented. The operator sees only this. Shared code uses these properties and never checks a kind by name.
 
 import type { z } from 'zod';
 
@@ -20,7 +19,7 @@ export interface PoolUse {
   readonly ignoredPolicies?: readonly string[];
 }
 
-/** A field whose machinery is not built. A protecting one makes the object refused instead of served without it. */
+/** A field that is not implemented. If it protects, the object is rejected rather than served without it. */
 export interface InactiveField {
   /** Dotted, `[]` for any item: `pools[].healthCheck`. */
   readonly path: string;
@@ -44,7 +43,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly answers?: readonly string[];
   /** `planned`: known, but refused because nothing runs it. */
   readonly status: 'stable' | 'beta' | 'alpha' | 'planned';
-  /** Of a planned one: what does the same meanwhile, as the end of `use …`. */
+  /** For a planned kind: the alternative, worded to follow `use …`. */
   readonly instead?: string;
   /** Whether it may face bytes of an untrusted client. */
   readonly untrusted: 'yes' | 'no';
