@@ -1,7 +1,7 @@
 /** The unit cannot be built. `path` is the place inside its content. */
 export class PipelineBuildError extends Error {
   readonly path: string;
-  /** True when a newer operator may have meant something that this proxy does not know. */
+  /** True if the content may come from a newer operator and use a feature that this proxy lacks. */
   readonly unsupported: boolean;
 
   constructor(path: string, message: string, options: { unsupported?: boolean; cause?: unknown } = {}) {

@@ -20,7 +20,7 @@ export interface PipelineKit extends ScopeKit {
   upstream(unitName: string): Upstream;
   /** Content of the value unit of that name. */
   value?(unitName: string): Buffer | undefined;
-  /** What has this name now; its filters are carried over or inherited from. */
+  /** The running pipeline of this name, whose filters are reused or inherited from. */
   readonly previous: PipelineInstance | null;
 }
 
@@ -140,7 +140,7 @@ function sharedSpec(definition: FilterDefinition, text: string, parse: () => Spe
   return spec;
 }
 
-/** Again, because this proxy may be older than its operator: a field that it does not know must not be passed over. */
+/** Validates again, because this proxy may be older than its operator and must not ignore an unknown field. */
 function parseSpec(definition: FilterDefinition, content: FilterContent, path: string): Record<string, unknown> {
   const parsed = definition.schema.spec.safeParse(content.spec);
   if (parsed.success) return parsed.data;
