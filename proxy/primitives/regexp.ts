@@ -1,6 +1,6 @@
-// The only door to re2js. Patterns come from people we need not trust, so matching is linear in the text whatever
-// the pattern (RE2, the syntax and meaning of Go's regexp, which Easegress's objects were written for) and no
-// look-around or back-reference exists. Patterns without special characters never reach the engine.
+// The only importer of re2js. Patterns are untrusted, so matching must be linear in the text for any pattern. RE2
+// guarantees that and has the syntax and semantics of Go's regexp, which Easegress objects were written for: no
+// lookaround or backreferences. Patterns without special characters never reach the engine.
 //
 // One thing differs from Go: `.` also takes a line break. What is matched are decoded paths and query values, which
 // are never lines, and `/admin/x%0a` must not slip past `^/admin/.*$` into a rule that is more open. `(?-s)` asks for
@@ -21,8 +21,8 @@ const maxWrittenOut = 20_000;
 const maxCached = 2048;
 
 /**
- * Bytes that an expression may keep to be quick. Most need a few KB; one such as `a.{30}b$` has a state for every text,
- * and is then matched without them, at some 35 ns per character and unit of `size`.
+ * Bytes of cached states per expression. Most need a few KB. One such as `a.{30}b$` has a state for every input and is
+ * then matched without the cache, at about 35 ns per character and unit of `size`.
  */
 const maxStateBytes = 64 * 1024;
 
@@ -109,7 +109,7 @@ export function compile(pattern: string): Regexp {
   if (size > maxWrittenOut) throw new RegexpError(pattern, 'it is too large after expanding its repetitions');
   const regexp = new LinearRegexp(pattern, size, compileRe2(pattern));
   if (cache.size >= maxCached) {
-    // The oldest goes; whoever holds it keeps it, only later compilations no longer share it.
+    // Evict the oldest. Its holders keep it, but later compilations no longer share it.
     for (const oldest of cache.keys()) {
       cache.delete(oldest);
       break;
@@ -280,7 +280,7 @@ class LinearRegexp implements Regexp {
     return this.re2.namedGroups();
   }
 
-  /** For a look at so many characters. */
+  /** The engine for scanning this many characters. */
   private engine(characters: number): RE2JS {
     spend(characters * this.size);
     if (!this.isBounded) {
@@ -333,7 +333,7 @@ function parseTemplate(template: string, named: Readonly<Record<string, number>>
   return parts;
 }
 
-/** Size of a pattern with its counted repetitions written out; of one that is no pattern, anything. */
+/** The size of a pattern with its counted repetitions expanded; arbitrary for an invalid pattern. */
 export function writtenOut(pattern: string): number {
   // Refused for that alone, and there may be a megabyte of it.
   if (pattern.length > maxPatternLength) return pattern.length;
@@ -344,8 +344,8 @@ export function writtenOut(pattern: string): number {
   let classes = 0;
   let groups = 0;
   const folds = /\(\?[a-z]*i/i.test(pattern);
-  // A quoted text, an escape, a class, a count, a bracket or a character. A class without an end takes all that follows:
-  // to look for the end of each anew takes time that grows with the square.
+  // Quoted text, an escape, a class, a count, a bracket or a character. An unterminated class consumes the rest,
+  // because searching for the end of each one would take quadratic time.
   const piece = /\\Q(.*?)(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.?|[^\]\\])*(?:\]|$)|\{(\d+)(?:,(\d*))?\}|[^]/gs;
   for (const [text, quoted, least, most] of pattern.matchAll(piece)) {
     if (text === '(') {
@@ -365,7 +365,7 @@ export function writtenOut(pattern: string): number {
 
 /** `\pL` is hundreds of ranges, and takes as long to read as so many characters. */
 const unicodeClass = 32;
-/** Without regard to case each code point of a range is looked at, so many in the time of a character. */
+/** Case folding visits every code point of a range. This many cost as much as one character. */
 const foldedAtOnce = 32;
 
 /** What it takes to read a class, in characters; counts behind it do not repeat that. */
