@@ -1,9 +1,9 @@
-// What the process tells V8 before its data threads start, by flags that V8 documents for itself only.
+// V8 tuning applied before the data threads start, using V8's internal flags.
 //
-// V8 watches which array and object literals live long and then allocates them among old objects at once. Here it
-// learns from the compilation of objects and the parsing of units, which share code with the request path: header
-// lists of requests went to the old generation, where they kept everything that they refer to. A quarter of all bytes
-// outlived a collection of young objects; without it less than a hundredth, at 15 % less CPU per request.
+// V8 pretenures array and object literals that it has seen live long. It learns this from compiling objects and parsing
+// units, which share code with the request path. Request header lists then land in the old generation and retain
+// everything they refer to. With pretenuring, a quarter of all bytes survived a young collection; without it, under 1%
+// do, and a request takes 15% less CPU.
 
 import { setFlagsFromString } from 'node:v8';
 
@@ -12,18 +12,18 @@ export function keepRequestsYoung(): void {
 }
 
 /**
- * The old generation of each thread may grow by so much before it is collected. V8 lets it grow to four times what is in
- * use: connections of ten thousand upstreams, which live for a second, left 70 MB where 80 were in use. Since requests die
- * young, collections are rare all the same.
+ * How much a thread's old generation may grow before it is collected. By default V8 allows four times the live size:
+ * one-second connections to ten thousand upstreams left 70 MB of garbage next to 80 MB in use. Collections stay rare,
+ * since request objects die young.
  */
 const growthPercent = 40;
 
 /**
- * After a time with much to do and a collection in it V8 collects once more, bit by bit: so long after, not half a minute.
- * With ten thousand upstreams asked once each, a proxy has 250 MB then and not 300.
+ * Delay before the incremental collection that V8 runs after a busy period with a collection; its default is half a
+ * minute. After one request to each of ten thousand upstreams, a proxy then uses 250 MB instead of 300.
  */
 const calmMs = 2000;
-/** Version of V8, that of Node 26; an older one would complain of the flag. */
+/** The V8 version of Node 26. Older versions warn about the flag. */
 const knowsCalm = 14;
 
 export function keepHeapsSmall(): void {

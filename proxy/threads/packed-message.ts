@@ -1,5 +1,5 @@
-// How a message gets to a worker. Many units go as packed blocks: copied as objects, those of ten thousand Ingresses
-// would be one piece of memory of 34 MB at either end, after which the allocator never gives small pieces back.
+// Packs messages for a worker, sending large sets of units as compressed blocks. Cloned as objects, the units of ten
+// thousand Ingresses would need a 34 MB allocation at each end, after which the allocator never releases small ones.
 
 import { blocksOf, unitsPerBlock, unpackUnits } from '#proxy/sources/unit-blocks.ts';
 import type { ToThread } from './thread-messages.ts';

@@ -1,7 +1,7 @@
-// Counters that all data threads of a proxy share, by name: what a rate limit has used, for one. A fixed piece of
-// shared memory with a directory of its own, so that a thread finds or makes a counter while it builds a filter,
-// without asking main. Counters are never given back; when the arena is full, further ones are per thread, which is
-// told and counted. Looked up when a filter is built, never per request.
+// Named counters shared by all data threads of a proxy, such as the usage of a rate limit. The arena is a fixed block
+// of shared memory with its own directory, so a thread can find or create a counter without asking main. Counters are
+// never freed. When the arena is full, new counters are per thread, which is reported and counted. Lookups happen when
+// a filter is built, never per request.
 //
 //   words: lock · next free word · entries · lost  |  directory: (hash, hash, offset, slots) × n  |  counters
 
@@ -27,7 +27,7 @@ export class SharedArena {
   private readonly words: Int32Array;
   private readonly full: (key: string) => void;
 
-  /** `full` is told of a key that found no room. */
+  /** `full` is called with each key that does not fit. */
   constructor(buffer: SharedArrayBuffer, full: (key: string) => void) {
     this.words = new Int32Array(buffer);
     this.full = full;

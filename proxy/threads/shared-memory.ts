@@ -25,7 +25,7 @@ export class SharedMemory {
   private readonly series: SeriesTable;
   private readonly threads: number;
   private readonly connections = new Map<string, SharedArrayBuffer>();
-  /** Pages that each thread has been told of. */
+  /** The number of pages already sent to each thread. */
   private readonly told: number[] = [];
 
   constructor(series: SeriesTable, threads: number) {
@@ -36,7 +36,7 @@ export class SharedMemory {
     this.clients = createClientCounters(threads);
   }
 
-  /** Counter of a listener's connections. One that comes back goes on with it: its old connections are still there. */
+  /** A listener's connection counter. A re-added listener reuses it, because its old connections may still be open. */
   addListener(name: string): SharedBlock {
     let buffer = this.connections.get(name);
     if (buffer === undefined) {
@@ -67,12 +67,12 @@ export class SharedMemory {
     for (const [name, buffer] of this.connections) yield [name, Atomics.load(new Int32Array(buffer), 0)];
   }
 
-  /** One of the words of `figure`, of all threads together. */
+  /** One field of `figure` for each listener, summed over all threads. */
   *figures(index: number): Generator<[listener: string, value: number]> {
     for (const [name, buffer] of this.connections) yield [name, sumOf(new Int32Array(buffer), index)];
   }
 
-  /** Pages of counters that the thread has not been told of yet. */
+  /** Counter pages not yet sent to the thread. */
   newPages(thread: number): SharedBlock[] {
     const pages = this.series.pages(thread);
     const from = this.told[thread] ?? 0;

@@ -9,14 +9,14 @@ import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
 
-/** What serves, without what is around it in a thread. */
+/** The serving part of a data plane, without the thread's own concerns. */
 export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
 
 /** All that one data thread does. Between prepare() and commit() or abort() nothing of the change serves. */
 export interface DataPlane {
-  /** Builds the change beside what runs. A unit that cannot be built is in the answer and costs no other unit. */
+  /** Builds the change next to the running state. Units that fail are returned and do not affect the others. */
   prepare(step: PrepareStep): Promise<readonly Rejection[]>;
-  /** Everything prepared, less what any thread rejected, goes live in one go. */
+  /** Atomically activates everything prepared, except units that any thread rejected. */
   commit(rejected: readonly Rejection[]): void;
   abort(): void;
   live(change: LiveChange): void;
@@ -28,13 +28,13 @@ export interface DataPlane {
   /** The fleet's secret of session tickets. */
   tickets(secret: TicketSecret): void;
   cacheSegments?(segments: readonly Segment[]): void;
-  /** The file of the access log was moved away. */
+  /** Reopens the access log after rotation. */
   reopenLog(): void;
-  /** Goes on accepting for `graceMs`, then lets requests end; resolves when none is left: what is there at the deadline is cut. */
+  /** Keeps accepting for `graceMs`, then resolves once all requests have ended. Aborts those left at the deadline. */
   drain(graceMs: number, deadlineMs: number): Promise<Cut>;
 }
 
-/** Returns what main's messages go into. A throw is a bug of ours and ends the thread; `failed` gets a later one. */
+/** Returns the handler for main's messages. A throw is a bug and ends the thread; `failed` gets asynchronous ones. */
 export function hostDataPlane(
   plane: DataPlane,
   answer: (message: FromThread) => void,

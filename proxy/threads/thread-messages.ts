@@ -73,14 +73,14 @@ export type ToThread =
   | { type: 'tickets'; secret: TicketSecret }
   /** The cache has shrunk. */
   | { type: 'cacheSegments'; segments: readonly Segment[] }
-  /** These units' slots go to others. */
+  /** These units' slots are about to be reused. */
   | { type: 'releaseSeries'; names: readonly string[] }
-  /** Somebody moved the file of the access log away. */
+  /** The access log was rotated. */
   | { type: 'reopenLog' }
   /** Asks for `stats`, after a collection where Node was started with --expose-gc. */
   | { type: 'measure' }
   | { type: 'states'; id: number }
-  /** Ends the thread by an uncaught error: what tests of the restart ask for. */
+  /** Crashes the thread with an uncaught error, for restart tests. */
   | { type: 'crash' }
   | { type: 'drain'; graceMs: number; deadlineMs: number };
 

@@ -12,13 +12,13 @@ export interface ThreadPort {
   /** Set by the owner. Called once; `error` is null when it ended without one. */
   onExit: ((error: Error | null) => void) | null;
   terminate(): Promise<void>;
-  /** Milliseconds since its start in which its event loop had something to do. */
+  /** Milliseconds for which the thread's event loop has been busy since it started. */
   busyMs(): number;
 }
 
 /**
- * The data path in the main thread. Messages pass by reference, one turn later, as from a worker. A change that throws
- * ends this data path as it would end a worker, and not the process, which would meet the change again when it is back.
+ * The data path in the main thread. Messages pass by reference, one turn later, as with a worker. A change that throws
+ * ends only this data path, like a worker. Ending the process would not help: it would get the same change again.
  */
 export function localPort(createPlane: (answer: (message: FromThread) => void) => DataPlane): ThreadPort {
   let ended = false;
@@ -58,8 +58,8 @@ export function localPort(createPlane: (answer: (message: FromThread) => void) =
 export const dataThreadRole = 'easegress-data-thread';
 
 /**
- * Objects of a request die young if there is room for as many requests as are under way at a time: with a thousand
- * clients and 24 MB each was copied twice, and then old. V8's own 96 MB is no quicker, and dearer.
+ * Request objects die young only if all in-flight requests fit. With a thousand clients and 24 MB, each was copied
+ * twice and then promoted. V8's default of 96 MB is no faster and uses more memory.
  */
 const youngGenerationMb = 48;
 

@@ -1,6 +1,6 @@
-// The group of data threads as main sees it. A change is applied in two phases, so that no thread serves what another
-// cannot; a thread that ends is started again and gets the whole table before it listens. One thing happens at a time:
-// changes and the filling of new threads stand in one queue.
+// The main thread's view of the data threads. Changes are applied in two phases, so that no thread serves what another
+// cannot. A thread that exits is restarted and gets the whole table before it listens. Changes and the initial sync of
+// new threads run one at a time, in one queue.
 //
 //   starting ──ready──▶ filling ──committed──▶ serving
 //      ▲                                          │ ends
@@ -18,26 +18,26 @@ export interface ThreadGroupOptions {
   readonly start: (index: number) => ThreadPort;
   /** The whole table as one change. */
   readonly full: (index: number) => PrepareStep;
-  /** 1 + the place, in its change, of the unit that the thread works on or ended with; 0 = none. */
+  /** 1 + the index, in its change, of the unit that the thread is building or crashed on; 0 = none. */
   readonly building?: (index: number) => number;
   readonly log: Log;
   /** Monotonic milliseconds. */
   readonly now: () => number;
   readonly timer: (ms: number, fn: () => void) => () => void;
-  /** Told of every thread that ended without being asked to. */
+  /** Called for every thread that exits unexpectedly. */
   readonly lost: (index: number) => void;
   /** Told what an event of a filter is called that its schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
   readonly ejected?: (upstream: string, ejection: Ejection) => void;
   /** Too many threads ended: the process should end too. */
   readonly fatal: (error: Error) => void;
-  /** A thread that does not answer for so long, and is at the same unit still, is ended. */
+  /** A thread that stays on one unit for this long without responding is terminated. */
   readonly answerTimeoutMs?: number;
 }
 
 interface Thread {
   readonly index: number;
-  /** Another one had its place before. */
+  /** This thread replaces one that exited. */
   readonly restarted: boolean;
   port: ThreadPort;
   serving: boolean;
@@ -49,8 +49,9 @@ interface Thread {
 }
 
 /**
- * `died`: a thread ended with the change, at the unit named if it is known. When that was in its commit, and another
- * went ahead of it, other threads serve the change already; nobody was told, and what is applied next decides.
+ * `died`: a thread crashed during the change, on the named unit if it is known. If it crashed in its commit after
+ * another thread had committed, other threads already serve the change. That is not reported, and the next applied
+ * change settles the state.
  */
 export type ApplyOutcome =
   | { readonly died: false; readonly rejected: readonly Rejection[] }
@@ -73,7 +74,7 @@ export class ThreadGroup implements AsyncDisposable {
   private lastId = 0;
   private queue: Promise<void> = Promise.resolve();
   private closing = false;
-  /** A change is being applied: what a unit of it ends is told as the outcome, and main rejects that unit. */
+  /** While a change is applied, a crash caused by one of its units becomes the outcome, and main rejects that unit. */
   private applying = false;
   private starting: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
 
@@ -88,7 +89,7 @@ export class ThreadGroup implements AsyncDisposable {
     return this.threads.filter((thread) => thread.serving).length;
   }
 
-  /** Of each thread, in order: how long it had something to do. */
+  /** The busy time of each thread, in order. */
   busySeconds(): number[] {
     return this.threads.map(({ port }) => port.busyMs() / 1000);
   }
@@ -116,12 +117,12 @@ export class ThreadGroup implements AsyncDisposable {
     });
   }
 
-  /** To every thread, also to those that are being filled: ports keep the order. */
+  /** Posts to every thread, including those in their initial sync. Ports preserve the order. */
   post(message: ToThread): void {
     for (const thread of this.threads) thread.port.post(message);
   }
 
-  /** What threads cut at the deadline; of one that ends meanwhile nothing is known. */
+  /** Resolves with what the threads aborted at the deadline. A thread that exits meanwhile reports nothing. */
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
     this.closing = true;
     const drained = this.threads
@@ -200,7 +201,7 @@ export class ThreadGroup implements AsyncDisposable {
       return { died: true, unit: this.culprit(threads, steps, answers) };
     }
     const rejected = union(answers.flatMap((answer) => (answer?.type === 'prepared' ? answer.rejected : [])));
-    // One goes ahead: a change that ends whoever puts it in place costs that thread, not all of them at once.
+    // One thread commits first, so that a change which crashes on commit takes down only that thread.
     const [ahead, ...others] = threads;
     const commits = ahead === undefined ? [] : [await this.commit(ahead, id, rejected)];
     if (commits.includes(null)) {
@@ -217,7 +218,7 @@ export class ThreadGroup implements AsyncDisposable {
     return this.wait(thread, `committed ${id}`, this.answerTimeoutMs);
   }
 
-  /** The unit that a thread without an answer ended with. */
+  /** The unit on which a thread exited without responding. */
   private culprit(
     threads: readonly Thread[],
     steps: readonly PrepareStep[],
@@ -298,7 +299,7 @@ export class ThreadGroup implements AsyncDisposable {
     const { log, now, fatal, timer, lost } = this.options;
     lost(thread.index);
     const time = now();
-    // One that a unit of a change ended is followed by the rejection of the unit, so there is an end to that.
+    // A crash caused by a unit leads to that unit's rejection, so it cannot repeat forever.
     const explained = this.applying && (this.options.building?.(thread.index) ?? 0) > 0;
     this.ends = [...this.ends.filter((end) => time - end < minuteMs), ...(explained ? [] : [time])];
     const backOffMs = time - thread.startedAt > minuteMs ? firstBackOffMs : thread.backOffMs;
@@ -344,7 +345,7 @@ export class ThreadGroup implements AsyncDisposable {
   }
 }
 
-/** One entry per unit; what several threads say of it is told once. */
+/** One entry per unit, without duplicate findings from several threads. */
 function union(all: readonly Rejection[]): Rejection[] {
   const byUnit = new Map<string, Rejection>();
   for (const rejection of all) if (!byUnit.has(rejection.unit)) byUnit.set(rejection.unit, rejection);
