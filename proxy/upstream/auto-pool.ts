@@ -1,7 +1,7 @@
-// Connections to one endpoint over TLS that speak what it agrees on. The first handshake offers HTTP/2 and HTTP/1.1; an
-// origin that does not choose HTTP/2 is remembered as one of HTTP/1.1, and that connection is given up, because the two
-// read their sockets in different ways. It is asked again when it has been so for a while and a connection is needed.
-// A request that asks for an upgrade has a connection of HTTP/1.1 in any case.
+// TLS connections to one endpoint, with the protocol negotiated by ALPN. The first handshake offers HTTP/2 and
+// HTTP/1.1. If the origin does not choose HTTP/2, the pool remembers that and closes the connection, because the two
+// protocols read their sockets differently. After a while, the next new connection negotiates again. Upgrade requests
+// always use HTTP/1.1.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import { type ConnectKit, type ConnectTarget, notAgreed } from './connect.ts';

@@ -17,7 +17,7 @@ export interface AwaitingCall {
   readonly connecting: boolean;
   /** Grows with each byte of the request and each interim answer. */
   readonly progress: number;
-  /** The list's. */
+  /** Owned by the list. */
   earlier: AwaitingCall | null;
   later: AwaitingCall | null;
   /** Set while its endpoint is withdrawn. */

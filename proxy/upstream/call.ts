@@ -356,9 +356,9 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   /**
-   * RFC 9110 9.2.2, RFC 9112 9.3.1, RFC 9113 8.7: only once, and only when the origin says that it has not looked at the
-   * request, or when a reused connection was dead and nothing can have been acted upon. A connection made to avoid such a
-   * death is no worse off than the ones that it replaces.
+   * RFC 9110 9.2.2, RFC 9112 9.3.1, RFC 9113 8.7: retry only once, and only if the origin reports that it did not
+   * process the request, or a reused connection was dead and nothing can have been acted upon. A connection opened to
+   * avoid that failure gets the same retry as the ones it replaces.
    */
   private mayRepeat(error: ProxyError): boolean {
     if (this.repeated || this.abandoned || error.retry === 'never') return false;
@@ -368,9 +368,9 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   /**
-   * A fresh connection that dies before the head may mean that the request ended its server, so the same one is not asked
-   * again. Another one is, once, for a request that only reads (RFC 9110 9.2.1): Pods that end take such with them. After
-   * a withdrawn one that says nothing any idempotent method may be repeated there.
+   * If a fresh connection dies before the head, the request may have crashed the server, so that server is not retried.
+   * A safe request (RFC 9110 9.2.1) is retried once on another, since terminating Pods drop such requests. After a
+   * withdrawn endpoint that stays silent, any idempotent method may be retried.
    */
   private maySwitch(error: ProxyError): boolean {
     if (this.repeated || this.headSeen || error.retry !== 'idempotent') return false;

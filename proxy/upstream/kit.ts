@@ -57,7 +57,7 @@ export function createQueues(kit: UpstreamKit): UpstreamQueues {
   };
 }
 
-/** Nothing in them expires any more. */
+/** Disposes of the queues; their entries no longer expire. */
 export function disposeQueues({ connect, stalls, withdrawals, idle, byLength }: UpstreamQueues): void {
   connect.deadlines.dispose();
   stalls?.dispose();

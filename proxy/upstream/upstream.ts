@@ -34,7 +34,7 @@ export interface ClientLink {
 /** An attempt after which a Retry policy makes another one. */
 export interface FailedAttempt {
   readonly endpoint: string;
-  /** 0 = no answer. */
+  /** 0 = no response. */
   readonly status: number;
   readonly error: ProxyError | null;
   /** Milliseconds until the next one. */
