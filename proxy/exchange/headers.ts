@@ -101,8 +101,11 @@ export class HeaderList {
     }
     // Later fields have moved up. It is not worth counting how many of the removed ones were checked.
     if (to < names.length && start < this.checked) this.checked = start;
-    names.length = to;
-    values.length = to;
+    // Setting `length` is a call out of compiled code.
+    while (names.length > to) {
+      names.pop();
+      values.pop();
+    }
   }
 }
 

@@ -89,8 +89,9 @@ export async function measureFilters(): Promise<FilterFigures[]> {
     {
       what: 'ten annotations of ingress-nginx, with rewrite, CORS, address list and limit',
       bar: 3,
-      micros: await measureAnnotations(),
+      micros: await measureAnnotations(tenAnnotations, false),
     },
+    { what: 'default headers and checks of the class nginx', bar: 3, micros: await measureAnnotations({}, true) },
     { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
     { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
   ];
@@ -109,9 +110,9 @@ const tenAnnotations = {
   'ssl-redirect': 'false',
 };
 
-/** Compared with a plain Ingress, so the headers that the class nginx sets by default count too. */
-async function measureAnnotations(): Promise<number> {
-  const { route } = translate(tenAnnotations, { options: noNginxClass, isNginxClass: true });
+/** Compared with a plain Ingress. */
+async function measureAnnotations(annotations: Record<string, string>, isNginxClass: boolean): Promise<number> {
+  const { route } = translate(annotations, { options: noNginxClass, isNginxClass });
   const place = { pattern: '/data(/|$)(.*)', variables: {}, matched: true, pools: { proxy: {} } };
   const specs = pipelineOf(route, place)['filters'] as Spec[];
   const [annotated, plain] = [

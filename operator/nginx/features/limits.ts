@@ -27,7 +27,7 @@ export const limits: Feature = {
         name,
         kind: 'RateLimiter',
         statusCode: Number(keys.matching(status, /^[45]\d\d$/, 'a status from 400 to 599') ?? 503),
-        exemptIPs,
+        ...(exemptIPs.length === 0 ? {} : { exemptIPs }),
         rateLimitHeaders: 'never',
         defaultPolicyRef: name,
         urls: [{ url: { prefix: '/' } }],
