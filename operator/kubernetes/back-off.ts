@@ -1,13 +1,12 @@
-// How long to wait after the n-th failure in a row: doubled each time, with jitter, so that a hundred watches that
-// lost their API server at once do not come back at once; and the wait itself, which an end cuts short, as does an API
-// server that was away and answers again.
+// Exponential backoff with jitter, so that a hundred watches that lose the API server together do not reconnect
+// together. A wait ends early on abort, or when the API server becomes reachable again.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Reach } from './reach.ts';
 
 const firstMs = 200;
 const longestMs = 30_000;
-/** All who waited for the API server come within this. */
+/** Retries after an outage are spread over this interval. */
 const spreadMs = 500;
 
 /** `failures` from 1; `random` in [0, 1). */
@@ -37,7 +36,7 @@ export interface Waiting {
   readonly signal: AbortSignal;
 }
 
-/** The same, or until shortly after the API server, which was away, answers again: then true. */
+/** Like pause(), but resolves with true shortly after the API server becomes reachable again. */
 export async function pauseUntilBack(ms: number, { clock, random, reach, signal }: Waiting): Promise<boolean> {
   const back = new AbortController();
   const stop = reach.onBack(() => back.abort());
@@ -48,7 +47,7 @@ export async function pauseUntilBack(ms: number, { clock, random, reach, signal 
   return true;
 }
 
-/** Calls `run` shortly after the API server is back from being away; returns what ends that. */
+/** Calls `run` shortly after the API server recovers from an outage. Returns an unsubscribe function. */
 export function onceBack(
   run: () => void,
   { clock, random, reach }: Pick<Waiting, 'clock' | 'random' | 'reach'>,

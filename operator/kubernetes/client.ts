@@ -1,5 +1,5 @@
-// Requests to the API server, over HTTP/1.1 with connections that are kept. It knows authentication, errors and bounds;
-// what a path means is its callers'. Nothing is repeated here: who asks knows whether asking again is right.
+// An API server client over HTTP/1.1 with keep-alive. It handles authentication, errors and limits, and leaves paths to
+// its callers. It never retries, because only the caller knows whether that is safe.
 
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { AgentOptions, ClientRequest, IncomingMessage } from 'node:http';
@@ -20,13 +20,13 @@ export interface ApiRequest {
   readonly contentType?: string;
   readonly accept?: string;
   readonly signal?: AbortSignal;
-  /** Without a byte of the answer; default 30 s, 0 = any. */
+  /** Idle timeout for the response; default 30 s, 0 disables it. */
   readonly silenceMs?: number;
-  /** Over a connection of its own: one that was kept may have died in silence. */
+  /** Use a new connection, because a keep-alive one may have died silently. */
   readonly alone?: boolean;
 }
 
-/** The API server's own words when it refuses. */
+/** An error response from the API server. */
 export class ApiError extends Error {
   readonly status: number;
   /** `Expired`, `NotFound`, `Forbidden` …; `` when it gave none. */
@@ -42,10 +42,10 @@ export class ApiError extends Error {
   }
 }
 
-/** The answer is not what the API server's protocol allows. */
+/** The response violates the API server's protocol. */
 export class AnswerError extends Error {}
 
-/** Nothing came for so long that nobody waits for it any more. */
+/** The request timed out waiting for data. */
 export class SilentError extends AnswerError {
   constructor(ms: number) {
     super(`no response for ${ms / 1000} s`);
@@ -55,11 +55,11 @@ export class SilentError extends AnswerError {
 export interface ApiClient extends Disposable {
   readonly reach: Reach;
   readonly serverClock: ServerClock;
-  /** The answer's JSON. */
+  /** Resolves with the parsed JSON response. */
   request(request: ApiRequest): Promise<unknown>;
   /**
-   * Gives the answer's bytes as they come; resolves when the server has ended it. What `take` throws ends it too.
-   * `opened` is called when the server has said yes, before the first byte.
+   * Streams the response to `take` and resolves when the server ends it. A throw from `take` also ends it. `opened` is
+   * called on a successful response head, before the first byte.
    */
   stream(request: ApiRequest, take: (chunk: Buffer) => void, opened?: () => void): Promise<void>;
 }
@@ -88,7 +88,7 @@ class Client implements ApiClient {
     this.reach = createReach(clock);
     this.flights = new Flights(clock);
     this.base = new URL(cluster.server);
-    // What was open before is not known to carry anything now, and may never say so.
+    // Connections opened before the silence may be dead without ever reporting it.
     this.reach.onSilence((since, outage) => {
       const error = new AnswerError('the connection was silent while the API server was away');
       this.flights.lose(since, error, outage);
@@ -136,7 +136,7 @@ class Client implements ApiClient {
       await drain(response, guarded);
     } catch (error) {
       if (error !== refused) this.note(error, request.signal, flight);
-      // Who has waited long enough reads that, not that something was aborted.
+      // Report a timeout as such, rather than as a generic abort.
       const reason: unknown = request.signal?.reason;
       if (reason instanceof AnswerError) throw reason;
       throw error;
@@ -148,9 +148,9 @@ class Client implements ApiClient {
     this.agents?.alone.destroy();
   }
 
-  /** What the end of a request says of the API server. */
+  /** Updates the API server's reachability from a request's outcome. */
   private note(error: unknown, signal: AbortSignal | undefined, { heardAt, connected }: Flight): void {
-    // Who no longer wants an answer says nothing; who has waited long enough does.
+    // A cancellation says nothing about the server, but a timeout does.
     const cause: unknown = signal?.aborted === true ? signal.reason : error;
     if (signal?.aborted === true && !(cause instanceof AnswerError)) return;
     if (cause instanceof SilentError && connected) this.reach.waited(cause, heardAt);
@@ -185,17 +185,17 @@ class Client implements ApiClient {
     return answerTo(sent, text, { silence: request.silenceMs ?? silenceMs, flight });
   }
 
-  /** The same until authority or certificate change: then new connections must use the new ones. */
+  /** Agents are reused until the CA or the client certificate changes. */
   private agentsFor(access: Access): Agents {
     const { agents } = this;
     const of = agents?.of;
     if (agents !== null && of?.ca === access.ca && of.certificate === access.certificate && of.key === access.key) {
       return agents;
     }
-    // No bound of its own: each list-watch holds one while it lasts, and whoever fetches many at once has a bound.
+    // No socket limit here: each list-watch holds one, and callers that fetch in bulk limit themselves.
     const kept = this.agent(access, { keepAlive: true, maxFreeSockets: 16, keepAliveMsecs: 15_000 });
     if (agents !== null) {
-      // Answers that are under way end on it; it keeps no idle connection.
+      // In-flight responses finish on the old agent, which keeps no idle connections.
       agents.kept.maxFreeSockets = 0;
       dropIdle(agents.kept);
     }
@@ -232,7 +232,7 @@ function dropIdle(agent: HttpAgent): void {
 }
 
 interface Bounds {
-  /** Milliseconds without a byte, 0 = any; also the longest wait for the head. */
+  /** Idle timeout in milliseconds, which also applies to the response head; 0 disables it. */
   readonly silence: number;
   readonly flight: Flight;
 }
@@ -250,7 +250,7 @@ function answerTo(sent: ClientRequest, body: Buffer | null, { silence, flight }:
     };
     sent.on('socket', (socket) => {
       if (!socket.connecting) return clearTimeout(connecting);
-      // Of TLS it is the end of the handshake that counts.
+      // With TLS, connecting includes the handshake.
       socket.once('encrypted' in socket ? 'secureConnect' : 'connect', () => {
         clearTimeout(connecting);
         flight.connect();
@@ -281,7 +281,7 @@ function drain(response: IncomingMessage, take: (chunk: Buffer) => void): Promis
     });
     response.on('end', () => resolve());
     response.on('error', reject);
-    // An answer that is cut off tells `aborted` by an error; this is for what ends without either.
+    // A truncated response emits an `aborted` error. This handles a close with neither an error nor an end.
     response.on('close', () => reject(new AnswerError('the response was cut off')));
   });
 }

@@ -1,6 +1,6 @@
-// Where an API server is and how we are known to it. Two files make one: kubeconfig.ts and in-cluster.ts.
+// An API server's address and our credentials for it. Created by kubeconfig.ts or in-cluster.ts.
 
-/** Why no cluster could be made of what was given: a line for a person. */
+/** The cluster configuration is unusable. The message is for the user. */
 export class ClusterError extends Error {}
 
 /** PEM and text; `` where there is none. */
@@ -16,7 +16,7 @@ export interface Cluster {
   readonly server: string;
   /** Name that the server's certificate must bear; `` = the host of `server`. */
   readonly serverName: string;
-  /** The server's certificate is not judged; only where a kubeconfig says so. */
+  /** Skips verification of the server's certificate. Only a kubeconfig can enable it. */
   readonly insecure: boolean;
   /** Fields of every request, such as whom to act as. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
@@ -24,8 +24,8 @@ export interface Cluster {
   readonly proxy?: string;
   /** Of the context or of the Pod; `default` when nothing names one. */
   readonly namespace: string;
-  /** As it is now: files and plugins may give another answer later. */
+  /** The current credentials. Files and plugins may return different ones later. */
   access(): Promise<Access>;
-  /** The API server did not know us (401): nothing that was kept may be used again. */
+  /** Discards cached credentials after a 401. */
   forget(): void;
 }

@@ -1,7 +1,7 @@
-// What clients get over TLS that name no host with a certificate, where no Secret is named: the fleet's own certificate,
-// in the Secret `<release>-default-certificate`. Whichever replica comes first makes it, so that all replicas compile the
-// same bytes; the leader makes it anew before its end, and anybody when it is gone or spoilt. A start does not wait for
-// it for long: until it can be had, a replica goes on with one of its own.
+// The fleet's default certificate, served when no host's certificate matches and no default Secret is configured. It is
+// stored in the Secret `<release>-default-certificate`, which the first replica creates, so that all replicas compile
+// the same bytes. The leader renews it before expiry, and any replica recreates it if it is missing or invalid. Startup
+// waits only briefly: until the Secret is available, a replica uses a certificate of its own.
 
 import { selfMadeCertificate, type KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { readKeyPair } from '#proxy/primitives/crypto/key-pair.ts';
@@ -23,7 +23,7 @@ export interface DefaultCertificate extends Disposable {
 }
 
 const dayMs = 86_400_000;
-/** How often is looked whether it ends soon, and how soon a write that failed is tried again. */
+/** Interval for checking expiry and for retrying a failed write. */
 const lookMs = 30_000;
 
 /** Milliseconds. */
@@ -70,7 +70,7 @@ class CertificateKeeper implements DefaultCertificate {
     const { clock, log, signal } = this.options;
     const late = Promise.withResolvers<void>();
     const cancel = clock.timer(certificateTimes.patience, late.resolve);
-    // Who gives up waiting has told why; the object goes on being watched.
+    // The object stays watched even if the wait times out, which is logged there.
     void this.object.open().then(() => this.look());
     try {
       await Promise.race([this.object.until(() => this.known !== null, signal), late.promise]);
@@ -113,7 +113,7 @@ class CertificateKeeper implements DefaultCertificate {
     if (this.writing || this.object.current === undefined) return;
     const read = this.read();
     const ends = read !== null && read.notAfter - wallClock() < certificateTimes.renewBefore;
-    // What is missing is made by anybody: at the first start nobody leads yet.
+    // Any replica may create a missing one, because there is no leader at the first start.
     if (read !== null && !(ends && leadership.mayWrite())) return;
     this.writing = true;
     try {

@@ -4,10 +4,10 @@
 //   candidate ──nobody holds it, its holder's Pod has ended, or nothing was renewed for 15 s──▶ leader ──10 s without a renewal──▶ candidate
 //             looks every 2 … 4.4 s, and when it runs out             renews every 2 s
 //
-// The Lease's times are never compared with a clock of ours: what counts is how long, by the monotonic clock, the Lease
-// has not changed before our eyes. As leader we count from the moment at which the last successful renewal was begun,
-// so that our ten seconds are over before anybody's fifteen; mayWrite() asks the clock itself and holds also for a
-// process that was stopped and has not run a timer since.
+// The Lease's timestamps are never compared with our clock. What counts is how long we have observed it unchanged, on
+// the monotonic clock. A leader counts from the start of its last successful renewal, so its ten seconds end before
+// another replica's fifteen. mayWrite() reads the clock directly, so it is correct even if the process was suspended
+// and has not run a timer since.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -20,7 +20,7 @@ import { troubleOf, type Trouble } from './trouble.ts';
 export interface ElectionOptions {
   readonly client: Pick<ApiClient, 'request' | 'reach'>;
   readonly place: LeasePlace;
-  /** Of this process; no other has the same. */
+  /** The unique identity of this process. */
   readonly identity: string;
   /** Of this process; `` = not known. */
   readonly pod?: string;
@@ -44,25 +44,25 @@ export interface ElectionTimes {
 /** client-go's, as kube-controller-manager has them. */
 const electionTimes: ElectionTimes = { lease: 15_000, renew: 10_000, retry: 2_000 };
 const jitter = 1.2;
-/** A Lease says how long it holds. What is far from what replicas write was written by hand: it counts as so many of ours. */
+/** Caps a Lease's duration at this multiple of ours. A much longer one must have been written by hand. */
 const longestLease = 4;
 const releaseMs = 2_000;
-/** Attempts in a row that are not answered, while others are, until it is told. */
+/** Consecutive attempts without a response, while other requests succeed, before that is logged. */
 const enough = 3;
 
 export interface Election extends Leadership, AsyncDisposable {
-  /** Aborted when this term ends; is so already while another leads. */
+  /** Aborted when this term ends; already aborted while another replica leads. */
   readonly term: AbortSignal;
   /** Identity of the holder as it was seen last, `` = nobody. */
   readonly holder: string;
-  /** Of whoever held it before that. */
+  /** Identity of the previous holder. */
   readonly former: string;
-  /** Of the Lease, `` = not seen yet. Every replica sees the same, and no other cluster has it. */
+  /** The Lease's uid; `` = not seen yet. It is the same for all replicas and unique to the cluster. */
   readonly uid: string;
   readonly counts: Readonly<ElectionCounts>;
-  /** Calls back when another holds it; returns what ends that. */
+  /** Calls `listener` when the holder changes. Returns an unsubscribe function. */
   onHolder(listener: (holder: string) => void): () => void;
-  /** Gives the Lease back and leaves it to the others for as long as it lasts; takes it again when nobody wants it. */
+  /** Releases the Lease and stays out for one lease duration. Reacquires it if no other replica has. */
   resign(): void;
   /** Resolves when the Lease was seen, or could not be read, for the first time. */
   readonly looked: Promise<void>;
@@ -97,10 +97,10 @@ class LeaseElection implements Election {
   private termOver = AbortSignal.abort();
   private endTerm: AbortController | null = null;
   private cancelDeadline: () => void = () => undefined;
-  /** Null when what is there may be newer. */
+  /** The cached Lease; null when it may be stale. */
   private stored: StoredLease | null = null;
   private seen: LeaseRecord | null = null;
-  /** When the record changed before our eyes. */
+  /** When we last saw the record change. */
   private observedAt = 0;
   /** When the last renewal that succeeded was begun. */
   private renewedAt = Number.NEGATIVE_INFINITY;
@@ -109,7 +109,7 @@ class LeaseElection implements Election {
   /** Until when the Lease is left to the others. */
   private resignedUntil = Number.NEGATIVE_INFINITY;
   private toldTrouble = '';
-  /** Attempts in a row without an answer, while others get one. */
+  /** Consecutive attempts without a response while other requests got one. */
   private unanswered = 0;
 
   constructor(options: ElectionOptions) {
@@ -158,7 +158,7 @@ class LeaseElection implements Election {
       await this.attempt(signal);
       this.firstLook.resolve();
       const ms = this.leading ? this.times.retry : this.times.retry * (1 + jitter * random());
-      // Who comes by chance comes up to 4.4 s late, after a last look that was as late.
+      // Jittered polling alone would be up to 4.4 s late, after an observation that was just as late.
       const left = this.leading ? 0 : Math.ceil(this.runsOutAt - clock.now());
       await pauseUntilBack(left > 0 ? Math.min(ms, left) : ms, { clock, random, reach: client.reach, signal });
     }
@@ -167,7 +167,7 @@ class LeaseElection implements Election {
 
   /** One look at the Lease, and its acquisition or renewal when that is our turn. Never rejects. */
   private async attempt(signal: AbortSignal): Promise<void> {
-    // An answer that comes later is of no use: the next attempt is due.
+    // A later response is useless, because the next attempt is due by then.
     using limit = new Limit(this.options.clock, this.times.renew / 2);
     try {
       await this.tryHold(AbortSignal.any([signal, limit.signal]));
@@ -175,7 +175,7 @@ class LeaseElection implements Election {
       this.unanswered = 0;
     } catch (error) {
       if (signal.aborted) return;
-      // What is kept may be older than what is there.
+      // The cached Lease may be stale.
       if (error instanceof ApiError) this.stored = null;
       if (error instanceof ApiError && error.status === 409) return;
       this.counts.failures++;
@@ -251,7 +251,7 @@ class LeaseElection implements Election {
     this.counts.renewals++;
     this.cancelDeadline();
     const left = begun + this.times.renew - clock.now();
-    // The answer came after its own time: we do not know what was meanwhile.
+    // The response arrived after the renewal expired, so another replica may have led meanwhile.
     if (left <= 0) return this.stepDown('the renewal took too long');
     this.cancelDeadline = clock.timer(left, () => this.stepDown('the lease could not be renewed in time'));
     if (this.leading) return;
@@ -285,7 +285,7 @@ class LeaseElection implements Election {
     if (this.holder !== '') this.former = this.holder;
     this.holder = record.holder;
     if (record.holder !== '' && record.holder !== this.options.identity) this.resignedUntil = Number.NEGATIVE_INFINITY;
-    // Somebody else's: whatever we think, we do not hold it.
+    // The Lease names another holder, which overrides our own state.
     if (this.leading && record.holder !== this.options.identity) this.stepDown('another replica holds the lease');
     for (const listener of this.holders) listener(record.holder);
   }
@@ -313,7 +313,7 @@ class LeaseElection implements Election {
   }
 
   private failed(error: unknown): void {
-    // That the API server is away is told once, for everything that needs it.
+    // An API server outage is logged once, centrally.
     if (this.options.client.reach.state === 'away') return;
     const trouble = troubleOf(error);
     if (trouble.kind === 'unreachable' && ++this.unanswered < enough) return;

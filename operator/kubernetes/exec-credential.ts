@@ -1,5 +1,5 @@
-// Credentials by a plugin (client.authentication.k8s.io), as the kubeconfigs of the large clouds have them: a command
-// that prints an ExecCredential. Its answer is kept until it says it expires.
+// Credentials from an exec plugin (client.authentication.k8s.io), as used by the large clouds' kubeconfigs: a command
+// that prints an ExecCredential. The result is cached until it expires.
 
 import { spawn } from 'node:child_process';
 import { ClusterError, type Access } from './cluster.ts';
@@ -54,7 +54,7 @@ async function run(plugin: ExecPlugin): Promise<string> {
     kind: 'ExecCredential',
     spec: { interactive, ...(plugin.cluster === null ? {} : { cluster: await plugin.cluster() }) },
   };
-  // All that we were given, as kubectl does: a plugin looks for its own settings there.
+  // Pass the whole environment, as kubectl does, because plugins read their settings from it.
   const env = { ...process.env, ...plugin.env, KUBERNETES_EXEC_INFO: JSON.stringify(request) };
   const child = spawn(plugin.command, plugin.args, {
     env,

@@ -1,21 +1,20 @@
-// Requests that are under way, so that those whose connection may have died in silence can be ended: nobody would tell
-// them. Belongs to the client.
+// Tracks the client's in-flight requests, so that those on a silently dead connection can be aborted.
 
 import type { Clock } from '#proxy/process/clock.ts';
 
 export interface Flight extends Disposable {
-  /** When something came last, or it began. */
+  /** When data last arrived, or the request started. */
   readonly heardAt: number;
   /** A connection was made for it. */
   readonly connected: boolean;
-  /** Something came. */
+  /** Records that data arrived. */
   heard(): void;
   connect(): void;
-  /** What ends it, as far as it has come. */
+  /** Sets the function that aborts the request in its current phase. */
   onLost(end: (error: Error) => void): void;
 }
 
-/** What has just begun may be about to be answered. */
+/** A request younger than this may be about to get its response. */
 export const youngMs = 1_000;
 
 export class Flights {
@@ -26,7 +25,7 @@ export class Flights {
     this.clock = clock;
   }
 
-  /** `patient`: it waits for any time, as a watch does. */
+  /** `patient`: the request has no timeout, like a watch. */
   begin(patient: boolean): Flight {
     const flight = new OneFlight(this.clock, patient, () => void this.all.delete(flight));
     this.all.add(flight);
@@ -34,14 +33,14 @@ export class Flights {
   }
 
   /**
-   * Ends those of which nothing was heard since that moment. Without an `outage` the server may only be slow: then what
-   * has a bound of its own goes on, for a list that is begun anew makes a slow server slower.
+   * Aborts requests that have received nothing since `since`. Without an `outage` the server may only be slow, so
+   * requests with their own timeout continue: restarting a list would slow the server further.
    */
   lose(since: number, error: Error, outage: boolean): void {
     const young = this.clock.now() - youngMs;
     for (const flight of this.all) {
       if (!outage && !flight.patient) continue;
-      // Nothing at all came of those that were begun later: their first packet may wait for half a minute.
+      // Also abort later requests that received nothing at all, since their first packet may wait for half a minute.
       const silent = flight.heardAt < since || flight.heardAt === flight.begun;
       if (silent && flight.begun < young) flight.end(error);
     }

@@ -1,6 +1,6 @@
-// A kubeconfig to a cluster: the current context, or the one that is named. Several files, with colons between, are
-// merged as kubectl does: the first that names something wins. What we cannot honour is refused, because a client
-// that left it out would be somebody else.
+// Reads a cluster from a kubeconfig, using the current or the named context. Colon-separated files are merged as in
+// kubectl: the first definition wins. Unsupported settings are rejected, because ignoring them would change the
+// client's identity.
 
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';

@@ -5,7 +5,7 @@ export interface Leadership {
   readonly leading: boolean;
   /** Whether a write that begins now still falls within the time for which we hold the lease. */
   mayWrite(): boolean;
-  /** Calls back on each change; returns what ends that. */
+  /** Calls `listener` on each change. Returns an unsubscribe function. */
   onChange(listener: (leading: boolean) => void): () => void;
 }
 

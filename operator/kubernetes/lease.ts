@@ -1,5 +1,5 @@
-// One Lease object on the API server, read and written whole: an update carries the resourceVersion that was read, so
-// that of two who want it at once one is refused. When to do so is decided in election.ts.
+// Reads and writes one whole Lease. An update carries the resourceVersion that was read, so only one of two concurrent
+// writers succeeds. election.ts decides when to write.
 
 import type { ApiClient } from './client.ts';
 import { ApiError } from './client.ts';
@@ -83,7 +83,7 @@ function leaseObject(metadata: Readonly<Record<string, unknown>>, record: LeaseR
     kind: 'Lease',
     metadata: { ...metadata, annotations: { ...others, ...own } },
     spec: {
-      // An empty one is invalid: nobody is said by leaving it out.
+      // An empty identity is invalid, so omit the field when there is no holder.
       ...(record.holder === '' ? {} : { holderIdentity: record.holder }),
       leaseDurationSeconds: record.durationSeconds,
       acquireTime: record.acquired,

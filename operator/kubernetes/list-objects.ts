@@ -1,4 +1,4 @@
-// All objects of a kind as they are now, page by page, for who asks once and does not watch: the commands.
+// Lists all objects of a kind once, page by page, for commands that do not watch.
 
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
@@ -22,7 +22,7 @@ export async function listObjects(client: ApiClient, kind: ResourceKind, namespa
       ({ next } = page);
     } catch (error) {
       if (!isExpired(error) || next === '') throw error;
-      // The version that the pages were of is gone: in one piece it cannot go.
+      // The version of the pages has expired. An unpaginated list cannot expire.
       return readPage(await client.request({ path })).items.map(readApiObject);
     }
   } while (next !== '');

@@ -5,9 +5,9 @@
 //        └── 410, an event that cannot be read, an order that cannot be, ◀┘
 //            three watches in a row that the API server refuses
 //
-// A list after the first is compared with what was told, so that what went in between is told as gone: no gap. One that
-// is older than what was seen comes from a store that was restored from a backup: then everything is told anew.
-// Whatever fails is tried again for ever, with back-off; what is known stays.
+// A relist is compared with the known objects, so deletions in between are not missed. A list older than the last seen
+// version means that the store was restored from a backup, and every object is reported again. Failures are retried
+// forever with backoff, and known objects are kept.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import { backOffMs, pauseUntilBack } from './back-off.ts';
@@ -30,13 +30,13 @@ export interface ListWatchOptions<T> {
   readonly labels?: string;
   /** What is kept of an object; the rest is garbage at once. Throws AnswerError for what is no object of the kind. */
   readonly keep: (object: ApiObject) => T;
-  /** Changes of one list, or of what came together; of the first list those of each page. Never empty. */
+  /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty. */
   readonly tell: (changes: readonly Change<T>[]) => void;
-  /** After each list, also one of nothing. */
+  /** Called after each list, even an empty one. */
   readonly listed: () => void;
-  /** Versions that were seen before mean nothing any more; everything is about to be told anew. */
+  /** Called when earlier versions have become invalid, before every object is reported again. */
   readonly restored?: () => void;
-  /** Another trouble than before, or null when it is over. */
+  /** Called when the problem changes, and with null when it is resolved. */
   readonly troubled: (trouble: Trouble | null) => void;
   /** Called each time that the API server does not know the kind, or forbids it. */
   readonly refused?: (trouble: Trouble) => void;
@@ -52,11 +52,11 @@ export interface ListWatchCounts {
   lists: number;
   watches: number;
   events: number;
-  /** Events that said what was known. */
+  /** Duplicate events. */
   repeated: number;
   /** Lists because of 410, by cause. */
   expired: number;
-  /** Stores that were older than what was seen. */
+  /** Detected restores from a backup. */
   restored: number;
   malformed: number;
   disordered: number;
@@ -79,8 +79,8 @@ const watchesUntilList = 3;
 const absentMs = 5_000;
 const longestAskedMs = 60_000;
 /**
- * Failures of a kind in a row. A watch that is cut and taken up again at once is no trouble; whether the API server is there at all
- * is found out meanwhile; a refusal is one the first time.
+ * Consecutive failures of each type before they are reported. A watch that resumes immediately is not a problem, and
+ * the API server's reachability is probed meanwhile. A refusal is reported the first time.
  */
 const worthTelling: Readonly<Record<Trouble['kind'], number>> = {
   absent: 1,
@@ -107,8 +107,8 @@ export class ListWatch<T> implements Disposable {
     failures: 0,
   };
   /**
-   * A watch fell silent for 90 s, or has failed for as long, and the API server answers 5xx: not a network that is down, nor
-   * a right that is missing, but a kind about which we may be behind. While it is away every replica is.
+   * True if a watch was silent or failing for 90 s and the API server responds with 5xx. This replica may then be stale
+   * for this kind. Network failures and missing permissions do not count; in an outage every replica is stale.
    */
   get stalled(): boolean {
     return this.silence === 'refused' && this.options.client.reach.state !== 'away';
@@ -116,24 +116,24 @@ export class ListWatch<T> implements Disposable {
 
   /** Latest resourceVersion seen; `` = to be listed. */
   version = '';
-  /** The last change that was told. Of what went before the first list nothing is known. */
+  /** Version of the last reported change. Deletions before the first list are unknown. */
   told = '';
   trouble: Trouble | null = null;
   private readonly options: ListWatchOptions<T>;
-  /** `version`, also while it is to be listed. */
+  /** Like `version`, but kept while a relist is pending. */
   private followed = '';
   private readonly known = new Map<string, string>();
-  /** Versions at which objects went, to tell an event that comes again from one that is new. Bounded. */
+  /** Versions at which objects were deleted, to distinguish repeated events from new ones. Bounded. */
   private readonly gone = new Map<string, string>();
   private readonly ended = new AbortController();
   private failures = 0;
   private paged = true;
   private silence: 'none' | 'cut' | 'refused' = 'none';
-  /** Of the failures in a row the first one's time; null = the last request was as it should be. */
+  /** When the current run of failures began; null = the last request succeeded. */
   private failingSince: number | null = null;
   private toldTrouble: Trouble | null = null;
   private running: Silence | null = null;
-  /** Whether `version` is one of the past is to be asked. */
+  /** Whether to check that `version` is not ahead of the API server. */
   private doubtful = false;
   /** Failures of the kind of `trouble`, in a row. */
   private alike = 0;
@@ -152,7 +152,7 @@ export class ListWatch<T> implements Disposable {
     const { clock, random, client } = this.options;
     const waiting = { clock, random, reach: client.reach, signal };
     const stop = client.reach.onBack(() => {
-      // What failed while the API server was away is nothing to go on waiting for.
+      // Reset the backoff from failures during the outage.
       this.failures = this.alike = 0;
       if (this.silence === 'refused') this.silence = 'cut';
       this.failingSince = null;
@@ -184,8 +184,8 @@ export class ListWatch<T> implements Disposable {
   }
 
   /**
-   * An API server that was away may come back with an older store, restored from a backup. A watch from a version that is
-   * yet to come is no error to it: nothing would be told until it has caught up.
+   * After an outage the API server may have an older store, restored from a backup. It accepts a watch from a future
+   * version and would send no events until it has caught up.
    */
   private async compareTime(signal: AbortSignal): Promise<void> {
     const { client, path, metadataOnly } = this.options;
@@ -202,8 +202,8 @@ export class ListWatch<T> implements Disposable {
     const changes: Change<T>[] = [];
     let version = '';
     let next = '';
-    // Whoever waits for all that exists can read what is there while the API server makes the next page. Later lists are
-    // told at once: what went and what came in its place belong together.
+    // Report the first list page by page, so that parsing overlaps with fetching. Later lists are reported whole,
+    // because a deletion and its replacement belong together.
     const first = this.told === '' && this.known.size === 0;
     do {
       const page = await this.page(next, signal);
@@ -234,18 +234,18 @@ export class ListWatch<T> implements Disposable {
     this.options.listed();
   }
 
-  /** What a list of that version said. */
+  /** Reports the changes found by a list at that version. */
   private tell(changes: readonly Change<T>[], version: string): void {
     for (const change of changes) {
       if (change.type === 'delete') this.known.delete(change.key);
       else this.known.set(change.key, change.version);
-      // When an object went that a list lacks, nobody can say; it was before the list.
+      // For an object missing from a list, we know only that it was deleted before the list's version.
       this.told = latest(this.told, change.type === 'delete' ? version : change.version);
     }
     if (changes.length > 0) this.options.tell(changes);
   }
 
-  /** An API server never lists what is older than what it has told, unless its store is another. */
+  /** A list is never older than earlier events unless the API server's store was replaced. */
   private isOlder({ version, items }: Page): boolean {
     if (isBefore(version, this.followed)) return true;
     return items.some((item) => {
@@ -322,7 +322,7 @@ export class ListWatch<T> implements Disposable {
       this.running = null;
       if (clock.now() - begun >= steadyMs) this.failures = 0;
     }
-    // An end after which the next watch may follow at once; one that comes at once each time is a failure.
+    // After a normal end the next watch starts immediately. A watch that ends right away counts as a failure.
     if (!heard && clock.now() - begun < steadyMs) {
       if (++this.refusedWatches >= watchesUntilList) this.version = '';
       throw new AnswerError('the watch ended at once');
@@ -343,7 +343,7 @@ export class ListWatch<T> implements Disposable {
     try {
       for (const line of lines) this.takeLine(line, changes);
     } finally {
-      // Also when a line was not acceptable: what is known must have been told.
+      // Report these even after an invalid line, because every known change must have been reported.
       if (changes.length > 0) this.options.tell(changes);
     }
   }
@@ -357,7 +357,7 @@ export class ListWatch<T> implements Disposable {
         this.counts.repeated++;
         return;
       }
-      // The API server tells in the order of versions. If not, what was left out is unknown.
+      // Events arrive in version order. If they do not, some may have been missed.
       if (isBefore(resourceVersion, this.version)) throw new DisorderError();
       const key = keyIn(object);
       this.told = resourceVersion;
@@ -373,7 +373,7 @@ export class ListWatch<T> implements Disposable {
     this.version = this.followed = latest(this.version, resourceVersion);
   }
 
-  /** True for an event that says what is known already, or what was so before that. */
+  /** True for a duplicate or outdated event. */
   private isRepeated({ type, object }: WatchLine): boolean {
     const key = keyIn(object);
     const known = this.known.get(key);
@@ -406,7 +406,7 @@ export class ListWatch<T> implements Disposable {
     if (isExpired(error)) {
       this.version = '';
       this.counts.expired++;
-      // Expected now and then; the list is the remedy. Again and again it is a failure like another.
+      // An occasional expiry is normal, and a relist fixes it. Repeated ones back off like any failure.
       return this.failures === 1 ? 0 : backOffMs(this.failures, this.options.random);
     }
     if (error instanceof MalformedError) {
@@ -417,7 +417,7 @@ export class ListWatch<T> implements Disposable {
     this.failingSince ??= this.options.clock.now();
     const silent = this.silence === 'cut' || this.options.clock.now() - this.failingSince >= stallMs;
     if (silent && error instanceof ApiError && error.status >= 500) this.silence = 'refused';
-    // Connections that fail one after the other are an API server that ended, be it for too short a time to be told.
+    // Consecutive connection failures mean that the API server stopped, even if too briefly to report an outage.
     if (this.failures > 1 && !(error instanceof ApiError) && !(error instanceof MalformedError)) this.doubtful = true;
     const trouble = troubleOf(error);
     this.alike = trouble.kind === this.trouble?.kind ? this.alike + 1 : 1;
@@ -431,7 +431,7 @@ export class ListWatch<T> implements Disposable {
 
   private tellTrouble(trouble: Trouble | null): void {
     this.trouble = trouble;
-    // That the API server is away is told once, not for each kind; and one that was just started forbids everything.
+    // An outage is reported once rather than per kind, and an API server that has just started forbids everything.
     if (trouble !== null && this.options.client.reach.state === 'away') return;
     if (trouble === null && this.toldTrouble === null) return;
     const same = this.toldTrouble?.kind === trouble?.kind && this.toldTrouble?.message === trouble?.message;

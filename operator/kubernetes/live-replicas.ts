@@ -1,5 +1,4 @@
-// Addresses behind a Service that are ready now, by its EndpointSlices: asked once, when a leader wants to know whom it
-// has to hear.
+// Reads a Service's ready addresses once from its EndpointSlices, so that a leader knows which replicas must report.
 
 import type { ApiClient } from './client.ts';
 
@@ -13,7 +12,7 @@ export async function readyAddresses(
   });
   const addresses = listOf(answer, 'items')
     .flatMap((slice) => listOf(slice, 'endpoints'))
-    // By the API an endpoint that does not say is ready.
+    // The API defines an endpoint without a ready condition as ready.
     .filter((endpoint) => (endpoint['conditions'] as { ready?: unknown } | undefined)?.ready !== false)
     .flatMap(({ addresses: texts }) => (Array.isArray(texts) ? texts : []))
     .filter((text) => typeof text === 'string');

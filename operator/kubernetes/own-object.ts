@@ -1,5 +1,5 @@
-// One object that the operator itself makes, such as its authority's Secret: kept in step with the API server, created
-// and replaced so that of several replicas one wins. What is in it is its callers' affair; so is when it is written.
+// One object that the operator creates, such as its CA's Secret. It is watched, and written so that only one of several
+// competing replicas succeeds. The caller decides what to write and when.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -20,7 +20,7 @@ export interface OwnObjectOptions {
   readonly log: Log;
 }
 
-/** The whole of it: what somebody else has put there goes. */
+/** The complete content. Anything added by others is removed. */
 export interface OwnContent {
   readonly annotations: Readonly<Record<string, string>>;
   readonly data: Readonly<Record<string, string>>;
@@ -113,13 +113,13 @@ export class OwnObject implements Disposable {
   }
 
   /**
-   * Makes it so, if it still is as it was last seen. False when somebody else was first: the watch tells what they
-   * made of it.
+   * Writes the content if the object is unchanged since it was last seen. Returns false on a conflict; the watch then
+   * delivers the other writer's version.
    */
   async write({ annotations, data: texts }: OwnContent): Promise<boolean> {
     const { client, kind, name } = this.options;
     const { current } = this;
-    // Whoever made it has said of what type it is, for good.
+    // The type is immutable after creation.
     const type = current?.['type'] ?? this.options.type;
     const encoded = (text: string): string => (kind === 'Secret' ? Buffer.from(text).toString('base64') : text);
     const data = Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, encoded(text)]));
@@ -134,7 +134,7 @@ export class OwnObject implements Disposable {
               path: `${this.path}/${encodeURIComponent(name)}`,
               body: { ...body, metadata: { ...current.metadata, ...metadata } },
             });
-      // Not to be told by the watch only: the next step must not begin with what was replaced.
+      // Do not wait for the watch, or the next step could start from the replaced version.
       this.took(answer as ApiObject);
       return true;
     } catch (error) {
@@ -154,7 +154,7 @@ export class OwnObject implements Disposable {
     this.changed();
   }
 
-  /** The watch may be behind what our own write was answered with. */
+  /** The watch may lag behind the response to our own write. */
   private follow(object: ApiObject | null): void {
     if (object === null || !isBefore(object.metadata.resourceVersion, this.written)) this.current = object;
   }

@@ -1,6 +1,6 @@
-// Asks an API server that is in doubt whether it is there, and says once that it is away and once that it is back: one
-// line of the whole process, not one of each kind. While it is away this is what finds it again, every one to two
-// seconds; the first answer that anybody gets wakes all who wait (back-off.ts).
+// Probes an API server whose reachability is in doubt, and logs the outage and the recovery once per process rather
+// than per kind. During an outage it probes every one to two seconds. The first response to any request wakes all
+// waiters (back-off.ts).
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -17,17 +17,17 @@ export interface ReachOptions {
 
 /** Milliseconds. */
 export const reachTimes = { answer: 3_000, doubted: 300, away: 1_000 };
-/** Unanswered requests after which it is away: a restart behind a balancer may cost one. */
+/** Unanswered requests that make an outage. A restart behind a load balancer may lose one. */
 const enough = 2;
 /**
- * Milliseconds for which one that answers 5xx is not away: whoever looks at the Lease is answered meanwhile. One whose
- * Events have an etcd of their own, which is down, says that it is not ready and does everything else.
+ * Milliseconds before 5xx responses count as an outage, long enough for a Lease request to succeed. An API server whose
+ * separate Events etcd is down reports not ready but serves everything else.
  */
 const unreadyMs = 6_000;
-/** One that was just started forbids everything until it knows its roles; one that goes on doing so is there. */
+/** A starting API server forbids everything until it has loaded its roles. If that persists, it counts as reachable. */
 const refusals = 4;
 
-/** From how many on it is told that clocks differ. */
+/** Clock skew from which a warning is logged. */
 const clockSeconds = 60;
 
 export function keepReach(options: ReachOptions): Disposable {
@@ -39,9 +39,9 @@ class ReachKeeper implements Disposable {
   private readonly ended = new AbortController();
   private readonly stops: readonly (() => void)[];
   private asking = false;
-  /** The wait until it is asked again; over when anything changes. */
+  /** Aborts the wait for the next probe when anything changes. */
   private waiting = new AbortController();
-  /** Of this doubt. */
+  /** When the current doubt began. */
   private doubtedAt: number | null = null;
   private failed = 0;
   private refused = 0;
@@ -76,7 +76,7 @@ class ReachKeeper implements Disposable {
     log.info({ seconds }, 'the Kubernetes API is reachable again');
   }
 
-  /** Until it answers. Never rejects. */
+  /** Probes until the API server responds. Never rejects. */
   private async ask(): Promise<void> {
     const { client, clock, random } = this.options;
     const { signal } = this.ended;
@@ -100,7 +100,7 @@ class ReachKeeper implements Disposable {
     return this.options.client.reach.state === 'reached';
   }
 
-  /** A yes is told by the client. */
+  /** The client itself reports a success. */
   private async probe(): Promise<'answered' | 'refused' | 'unready' | 'failed'> {
     const { client, clock } = this.options;
     const late = new AbortController();

@@ -1,6 +1,5 @@
-// Whether the API server answers, as all requests to it together know. One that was not answered says little, so it
-// only raises a doubt; who asks then, and says that the server is away, is reach-keeper.ts. Whoever waits to ask again
-// is woken when it is back.
+// The API server's reachability, derived from all requests. One unanswered request only raises a doubt; reach-keeper.ts
+// then probes and declares an outage. Callers that wait to retry are woken on recovery.
 //
 //   reached ──no answer, or one of 5xx──▶ doubted ──asked again in vain──▶ away
 //      ▲                                     │                               │
@@ -10,31 +9,31 @@ import type { Clock } from '#proxy/process/clock.ts';
 
 export interface Reach {
   readonly state: 'reached' | 'doubted' | 'away';
-  /** What the last request that failed met; null = none did. */
+  /** The error of the last failed request; null = none has failed. */
   readonly error: unknown;
-  /** Times that it was away, until now. */
+  /** The number of outages so far. */
   readonly outages: number;
   /** A request was answered. */
   answered(): void;
-  /** A request was answered 5xx: it is there, and so is the network; whether it works is to be asked. */
+  /** A request got a 5xx: the server is reachable, but a probe must show whether it works. */
   faltered(error: unknown): void;
-  /** Nothing was answered. `since`: when the request began to wait in vain, if that is what it did. */
+  /** A request got no response. For a timeout, `since` is when it began to wait. */
   failed(error: unknown, since?: number): void;
-  /** The same over a connection that was made for the request: the network carries, and the server may only be slow. */
+  /** A request timed out on a new connection: the network works, and the server may only be slow. */
   waited(error: unknown, since: number): void;
-  /** It was asked again in vain. */
+  /** The probes failed too. */
   lost(): void;
-  /** Calls back when the state is another. */
+  /** Calls `listener` when the state changes. */
   onChange(listener: () => void): () => void;
-  /** Calls back when it answers again after it was away; returns what ends that. */
+  /** Calls `listener` when an outage ends. Returns an unsubscribe function. */
   onBack(listener: () => void): () => void;
-  /** Calls back when nothing came for a while, with the moment from which on, and whether nothing could come then. */
+  /** Calls `listener` after a period without data, with its start and whether it was an outage. */
   onSilence(listener: SilenceListener): () => void;
 }
 
 export type SilenceListener = (since: number, outage: boolean) => void;
 
-/** Connections over which nothing came for so long while others failed are not believed to live. */
+/** A connection that is silent for this long while others fail is presumed dead. */
 const silenceMs = 2_000;
 
 export function createReach(clock: Pick<Clock, 'now'>): Reach {
@@ -46,7 +45,7 @@ class SharedReach implements Reach {
   error: unknown = null;
   outages = 0;
   private readonly clock: Pick<Clock, 'now'>;
-  /** Since when nothing came, in this doubt; null = something did. */
+  /** When the silence of the current doubt began; null = data has arrived. */
   private silentSince: number | null = null;
   private answeredAt = Number.NEGATIVE_INFINITY;
   /** Connections are made, as far as the last request that failed could tell. */

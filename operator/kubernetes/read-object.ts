@@ -12,7 +12,7 @@ type Mapping = Readonly<Record<string, unknown>>;
 
 export interface KeptObject {
   readonly raw: RawObject;
-  /** What whoever writes status has to know; null for kinds that get none from us. */
+  /** The state that the status writer needs; null for kinds whose status we do not write. */
   readonly observed: Observed | null;
 }
 
@@ -68,10 +68,10 @@ function textsOf(value: unknown): Readonly<Record<string, string>> {
   return isMapping(value) ? (value as Record<string, string>) : noTexts;
 }
 
-/** Schemas go a few levels deep, the API server ten thousand, and whoever reads objects goes down level by level. */
+/** Our schemas are a few levels deep, but the API server allows ten thousand, and objects are read recursively. */
 const deepest = 256;
 
-/** With null in the place of what lies deeper: compile then says what is wrong there, of this object alone. */
+/** Replaces values below the depth limit with null. Compile then reports an error for this object only. */
 function bodyOf(kind: ResourceKind, object: ApiObject): Mapping {
   const body = wholeBodyOf(kind, object);
   return isDeeper(body, deepest) ? (cut(body, deepest) as Mapping) : body;

@@ -1,6 +1,6 @@
-// The objects that others name, and no others: how Secrets and ConfigMaps are read. A watch of metadata says when one has
-// changed; what is in it is fetched (16 at a time) only while somebody refers to it, and dropped with the last
-// reference. Whether a reference is allowed is not judged here.
+// Reads only the Secrets and ConfigMaps that other objects refer to. A metadata watch signals changes. Contents are
+// fetched (16 at a time) while an object is referenced and dropped with the last reference. Whether a reference is
+// allowed is checked elsewhere.
 
 import type { Clock } from '#proxy/process/clock.ts';
 import { backOffMs, onceBack } from './back-off.ts';
@@ -11,7 +11,7 @@ export interface ReferencedOptions<T> {
   /** Key is `kind/namespace/name`. Rejects with ApiError 404 when there is none. */
   readonly fetch: (key: string, signal: AbortSignal) => Promise<{ version: string; value: T }>;
   readonly tell: (key: string, value: T | null) => void;
-  /** A key that was unsettled is not any more: it was told, or it cannot be had now. */
+  /** Called when a key settles: its object was reported, or is currently unavailable. */
   readonly settled: (key: string) => void;
   /** First failure of a key; it is tried again until it succeeds. */
   readonly failed: (key: string, error: unknown) => void;
@@ -22,7 +22,7 @@ export interface ReferencedOptions<T> {
 
 interface Entry<T> {
   readonly owners: Set<string>;
-  /** What was told; null = none is there. */
+  /** The last reported value; null = the object does not exist. */
   value: T | null;
   /** Version of `value`; `` when there is none. */
   version: string;
@@ -30,7 +30,7 @@ interface Entry<T> {
   /** What the watch said while it was fetched: a version, `` = gone; null = nothing. */
   said: string | null;
   failures: number;
-  /** When it was first asked for, and whether that is so long ago that nobody waits for it any more. */
+  /** When the object was first requested, and whether the wait for it has timed out. */
   readonly since: number;
   givenUp: boolean;
   cancelRetry: (() => void) | null;
@@ -38,8 +38,8 @@ interface Entry<T> {
 
 const atOnce = 16;
 /**
- * Milliseconds for which what names it waits for one that cannot be read: an API server that is busy refuses one of a
- * thousand, and without its certificate a host would be served with another.
+ * Milliseconds that a referring object waits for one that cannot be read. A busy API server refuses one request in a
+ * thousand, and a host without its certificate would be served with another one.
  */
 const patienceMs = 3_000;
 
@@ -62,7 +62,7 @@ export class ReferencedObjects<T> implements Disposable {
     return this.entries.keys();
   }
 
-  /** `owner` names exactly these from now on. */
+  /** Replaces the references of `owner`. */
   refer(owner: string, keys: readonly string[]): void {
     const before = this.byOwner.get(owner) ?? [];
     if (keys.length === 0) this.byOwner.delete(owner);
@@ -188,7 +188,7 @@ export class ReferencedObjects<T> implements Disposable {
     entry.said = null;
   }
 
-  /** What was told before stays; who waits for it does so for a moment. */
+  /** The previous value stays in effect, and referring objects wait briefly. */
   private retry(key: string, entry: Entry<T>, { error, wasSettled }: { error: unknown; wasSettled: boolean }): void {
     const { clock, random, failed } = this.options;
     entry.state = 'waiting';
@@ -199,7 +199,7 @@ export class ReferencedObjects<T> implements Disposable {
     if (!wasSettled && entry.givenUp) this.options.settled(key);
   }
 
-  /** What failed while the API server was away is nothing to go on waiting for. */
+  /** Retries the fetches that failed during an outage, without waiting for their backoff. */
   private retryAll(): void {
     for (const [key, entry] of this.entries) if (entry.cancelRetry !== null) this.want(key, entry);
   }

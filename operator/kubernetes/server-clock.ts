@@ -1,19 +1,18 @@
-// The time as the API server has it, from the dates of its answers. What it says of tokens and objects is in its own
-// time: judged by a clock of ours that is hours off, every token would be over. What lasts how long is measured by the
-// monotonic clock and has nothing to do with this.
+// The API server's time, taken from the Date headers of its responses. Token and object timestamps use that clock;
+// against a local clock that is hours off, every token would look expired. Durations use the monotonic clock instead.
 
 export interface ServerClock {
-  /** Milliseconds since 1970. Ours, until an answer has shown that it is another. */
+  /** Milliseconds since 1970. Uses the local clock until a response shows a skew. */
   now(): number;
   /** How far it is ahead of ours; 0 = they agree but for a moment. */
   readonly offsetMs: number;
-  /** An answer's header `date`. */
+  /** Records a response's Date header. */
   saw(date: string | undefined): void;
-  /** Calls back when the offset is another. */
+  /** Calls `listener` when the offset changes. */
   onChange(listener: () => void): () => void;
 }
 
-/** Dates are whole seconds, and answers take a while. */
+/** Tolerance, because Date has whole seconds and responses take time. */
 const momentMs = 2_500;
 
 export function createServerClock(wallClock: () => number): ServerClock {

@@ -1,13 +1,13 @@
-// Ends a watch that nothing comes from. Time in which the whole process stood still does not count: what came meanwhile
-// lies in the socket and is read only after the timers have run.
+// An idle timeout for watches. Time during which the process was suspended does not count, because data that arrived
+// meanwhile is read from the socket only after the timers have run.
 
 import type { Clock } from '#proxy/process/clock.ts';
 
 /** Bookmarks come about once a minute. */
 export const stallMs = 90_000;
-/** A timer that is so late was not late by chance. */
+/** A timer this late means that the process was suspended. */
 const stoodStillMs = 2_000;
-/** For what lies in the socket to be read. */
+/** Time to read the data waiting in the socket. */
 const graceMs = 5_000;
 
 export class Silence implements Disposable {

@@ -4,7 +4,7 @@ import { ApiError } from './client.ts';
 import { MalformedError } from './watch-lines.ts';
 
 export interface Trouble {
-  /** `unreachable`: there was no answer, or one that says that the API server does not work now. */
+  /** `unreachable`: no response, or one that says the API server is unavailable. */
   readonly kind: 'absent' | 'forbidden' | 'unauthorized' | 'failed' | 'unreachable';
   readonly message: string;
 }

@@ -1,7 +1,7 @@
-// resourceVersion is text that clients may only compare for being equal, but for this: within one kind, etcd's are
-// decimal numbers that grow. What is not one is never taken for earlier or later.
+// Clients may normally compare resourceVersions only for equality. Within one kind, however, etcd's are increasing
+// decimal numbers. Any other format is treated as unordered.
 
-/** True when `a` is a version before `b`; false also when nobody can say. */
+/** True if `a` is earlier than `b`; false if not, or if they cannot be compared. */
 export function isBefore(a: string, b: string): boolean {
   if (!isNumber(a) || !isNumber(b)) return false;
   return a.length === b.length ? a < b : a.length < b.length;

@@ -3,7 +3,7 @@
 
 import { AnswerError, ApiError } from './client.ts';
 
-/** What was said cannot be known; only a list can tell. */
+/** The data could not be parsed, so a relist is needed. */
 export class MalformedError extends AnswerError {}
 
 export interface WatchLine {
@@ -11,7 +11,7 @@ export interface WatchLine {
   readonly object: ApiObject;
 }
 
-/** As far as every object of Kubernetes has the same form. */
+/** The fields common to all Kubernetes objects. */
 export interface ApiObject {
   readonly metadata: {
     readonly name: string;
@@ -95,7 +95,7 @@ export function readPage(value: unknown): Page {
   const { items, metadata } = (value ?? {}) as { items?: unknown; metadata?: Readonly<Record<string, unknown>> };
   const version = metadata?.['resourceVersion'];
   const next = metadata?.['continue'] ?? '';
-  // No items at all are null in some lists.
+  // Some empty lists have null for their items.
   if ((!Array.isArray(items) && items !== null) || typeof version !== 'string' || typeof next !== 'string') {
     throw new MalformedError('the response is not a list');
   }
