@@ -1,5 +1,5 @@
-// How recent the objects are that were compiled last, for proxies that choose between replicas: what the source has
-// seen, taken whenever nothing of it waits to be compiled, else as it was the last time.
+// The versions of the last compiled objects, for proxies that choose between replicas. They are copied from the source
+// whenever no change is waiting to be compiled; otherwise the previous copy is used.
 
 import type { Dated } from '#operator/publish/session.ts';
 import { maxAsOfBytes } from '#operator/publish/split.ts';
@@ -18,7 +18,7 @@ export function datedReader({ versions, quiet, cluster }: DatedKit): () => Dated
     const now = quiet() ? versions() : null;
     if (now === null || cluster() === '') return last;
     const seen = { cluster: cluster(), versions: now.seen };
-    // With very many namespaces it would not fit beside a unit; then nothing is told.
+    // With very many namespaces the versions would not fit in a message next to a unit, so they are omitted.
     if (JSON.stringify(seen).length > maxAsOfBytes) return null;
     last = { seen, holds: { cluster: cluster(), versions: now.told } };
     return last;

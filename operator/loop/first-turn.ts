@@ -1,7 +1,6 @@
-// The first turn of the loop, in slices. Ten thousand objects take seconds to compile, and meanwhile a Lease is to be
-// renewed and questions are to be answered; so objects are read as they come, while others are still being listed, and
-// once all are there the steps of compile are run some at a time. What is left for the turn itself is to gather the result.
-// Only the order of work is decided here: the result is that of one update with everything.
+// Runs the initial compile in time slices. Ten thousand objects take seconds, during which the Lease must be renewed
+// and requests served. Objects are parsed as they are listed, and then the compile steps run in batches. The first turn
+// of the loop only collects the result, which equals that of a single update with all objects.
 
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { Clock } from '#proxy/process/clock.ts';
@@ -17,13 +16,13 @@ export interface Slices {
 export interface FirstTurnParts {
   readonly slices: Slices;
   readonly clock: Clock;
-  /** All that existed has been told. */
+  /** Whether the initial sync is complete. */
   readonly synced: () => boolean;
   /** Called once, when nothing is left but the turn. */
   readonly done: () => void;
 }
 
-/** Milliseconds for which nothing else gets a word in. */
+/** Milliseconds for which a slice may block the event loop. */
 const sliceMs = 20;
 /** Objects or steps between two looks at the clock. */
 const few = 20;
@@ -38,7 +37,7 @@ export class FirstTurn implements Disposable {
     this.parts = parts;
   }
 
-  /** To be called for each batch, and once all were told. */
+  /** Call for each batch, and when the initial sync completes. */
   take(changes: readonly CompileChange[]): void {
     for (const change of changes) this.unread.push(change);
     this.cancel ??= this.parts.clock.timer(0, () => this.slice());

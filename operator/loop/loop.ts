@@ -4,8 +4,8 @@
 //   quiet ──change──▶ compile at once ──change──▶ hold off: 20 ms of quiet, 200 ms at most ──▶ compile ──▶ quiet
 //   EndpointSlice ──▶ compile that alone at once: live units have no hold-off
 //
-// Nothing is compiled before the source has told all that exists, so that no proxy is served half a folder. What the
-// stages do is theirs; this file only knows when.
+// Nothing is compiled before the initial sync completes, so that no proxy gets half a folder. This file only schedules
+// the stages.
 
 import type { Log } from '#proxy/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
@@ -41,15 +41,15 @@ export interface HoldOff {
 const productHoldOff: HoldOff = { quiet: 20, longest: 200 };
 
 export interface Loop extends Disposable {
-  /** Ends once everything that existed at the start was compiled and published. */
+  /** Resolves once the initial compile is published. */
   readonly started: Promise<void>;
   /** The store's sequence up to which everything was compiled and published. */
   readonly sequence: number;
   /** Nothing that the store has waits to be compiled. */
   readonly quiet: boolean;
-  /** Resolves when `sequence` has reached that of the store and status was told what the fleet said. For tests. */
+  /** Resolves when `sequence` has caught up with the store and status has received all acks. For tests. */
   settled(): Promise<void>;
-  /** What the fleet said about units; told to status with the next turn of the loop, together with what else came. */
+  /** Queues the fleet's acks. Status receives them with other changes in the next turn of the loop. */
   acked(acks: AckState, units: readonly string[] | 'all'): void;
 }
 
@@ -112,7 +112,7 @@ class ReconcileLoop implements Loop {
     this.acks = acks;
     if (units === 'all') this.ackedUnits = 'all';
     else if (this.ackedUnits !== 'all') for (const unit of units) this.ackedUnits.add(unit);
-    // A fleet that connects says a thousand things in a moment; status looks once.
+    // A connecting fleet sends a burst of acks, so batch them into one status update.
     this.cancelAcks ??= this.parts.clock.timer(this.holdOff.quiet, () => this.tellAcks());
   }
 
