@@ -40,7 +40,7 @@ const firstWaitMs = 100;
 const longestWaitMs = 5_000;
 const answerMs = 5_000;
 const pingMs = 10_000;
-/** What happens within that is told together. */
+/** Changes within this interval are reported together. */
 const gatherMs = 20;
 
 export class PeerClient implements AsyncDisposable {

@@ -57,7 +57,7 @@ export function peerDoor({ remote, verifier, clock, log, fleet, listeners }: Pee
         log.warn({ replica: name, reason }, 'a replica stopped reporting');
         outlet.close();
       };
-      // It comes again at once, with the token that it has then.
+      // The peer reconnects immediately with its current token.
       const cancel = validForMs === null ? () => undefined : clock.timer(validForMs, () => end('its token expired'));
       return {
         get over() {

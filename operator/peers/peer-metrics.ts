@@ -1,4 +1,4 @@
-// What the operator counts about its replicas: who leads, and whether the leader hears of all proxies.
+// Replica metrics: which one leads, and whether the leader has reports on all proxies.
 
 import type { Election } from '#operator/kubernetes/election.ts';
 import type { AckState } from '#operator/status/acks.ts';

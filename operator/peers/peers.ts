@@ -1,5 +1,5 @@
-// The other replicas of this operator: as leader it hears about their proxies and counts them, else it reports its own
-// to the leader. What is told stands in messages.ts.
+// Communication between operator replicas. The leader receives reports on the others' proxies and counts them; every
+// other replica reports its own. The protocol is in messages.ts.
 //
 //   sessions ─▶ report ─▶ peer client ═▶ door ─▶ remote sessions ─▶ acks of the whole fleet ─▶ status of the leader
 
@@ -32,9 +32,9 @@ export interface Peers extends AsyncDisposable {
   readonly remote: RemoteSessions;
   readonly client: PeerClient;
   readonly fleet: FleetSharing;
-  /** As leader: whether every live replica has told what its proxies run. */
+  /** On the leader: whether every live replica has reported what its proxies run. */
   readonly complete: boolean;
-  /** Calls back each time that it becomes so; returns what ends that. */
+  /** Calls `listener` each time `complete` becomes true. Returns an unsubscribe function. */
   onComplete(listener: () => void): () => void;
 }
 
@@ -50,7 +50,7 @@ class ReplicaPeers implements Peers {
   private readonly options: PeersOptions;
   private readonly listeners = new Set<() => void>();
   private readonly stops: (() => void)[];
-  /** Of this term: the replicas that are to be heard; null = not known. */
+  /** The replicas that must report in this term; null = unknown. */
   private awaited: ReadonlySet<string> | null = null;
   private term = 0;
   private wasComplete = false;

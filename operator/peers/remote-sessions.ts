@@ -1,8 +1,8 @@
-// The proxies of the other replicas, as those report them: the leader counts them like its own. Which units a proxy is
-// meant to have, the leader's own view of its audiences says; what it has applied, the replica that serves it.
+// The proxies of other replicas, which the leader counts like its own. The leader's view of a proxy's audiences
+// determines which units it should have. The replica that serves it reports which it has applied.
 //
-// A replica counts once all of it was told; one whose connection breaks keeps counting for ten seconds, so that a
-// broken connection makes nothing programmed that is not. Bounded by replicas, sessions and units.
+// A replica counts once its initial report is complete. It keeps counting for ten seconds after a disconnect, so that a
+// broken connection cannot wrongly make an object Programmed. The numbers of replicas, sessions and units are bounded.
 
 import type { Views } from '#operator/publish/views.ts';
 import type { View } from '#operator/publish/view.ts';
@@ -34,10 +34,10 @@ interface RemoteSession {
   readonly behind: ReadonlySet<string> | null;
 }
 
-/** What a replica told on one connection. */
+/** The state that a replica reported on one connection. */
 class Replica {
   identity = '';
-  /** All was told once. */
+  /** The initial report is complete. */
   complete = false;
   connected = true;
   cancel: () => void = () => undefined;
@@ -45,7 +45,7 @@ class Replica {
   readonly sessions = new Map<string, RemoteSession>();
 }
 
-/** A replica says what no replica says; its connection is of no further use. */
+/** A replica sent an invalid report, and its connection is no longer usable. */
 export class ReportError extends Error {}
 
 export class RemoteSessions {
@@ -71,7 +71,7 @@ export class RemoteSessions {
     return this.counted().flatMap(({ sessions }) => [...sessions.values()].map(({ acks }) => acks));
   }
 
-  /** Identities of the replicas that are connected and have told all. */
+  /** Identities of the connected replicas whose initial report is complete. */
   reported(): readonly string[] {
     return [...this.replicas]
       .filter(({ complete, connected }) => complete && connected)
@@ -179,7 +179,7 @@ export class RemoteSessions {
 
   private completed(replica: Replica): void {
     replica.complete = true;
-    // What the same process, or one at its place, told on an earlier connection is over.
+    // Discard reports from earlier connections of this process or the one it replaced.
     for (const other of this.replicas) {
       if (other !== replica && other.identity === replica.identity) this.forgetReplica(other);
     }

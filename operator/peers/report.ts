@@ -1,5 +1,5 @@
-// What this replica has to tell the leader, as messages one after the other, each made when it can be sent: nothing is
-// queued but names of units that are owed, and a session that changes ten times before it is told is told once.
+// Builds this replica's messages to the leader, each only when it can be sent. Only the names of pending units are
+// queued, so a session that changes ten times in between is reported once.
 //
 // It reads the sessions of publish and knows no sockets; peer-client.ts sends what it makes.
 
@@ -18,7 +18,7 @@ const mostFindings = 8;
 
 export class FleetReport {
   private readonly sessions: Sessions;
-  /** Session → what was told of it. */
+  /** Session → its last reported state. */
   private readonly told = new Map<string, string>();
   private readonly owed = new Set<string>();
   /** Endpoints that have, or had, addresses. */
@@ -34,7 +34,7 @@ export class FleetReport {
     for (const known of sessions.views.all()) if (hasEndpoints(known.unit)) this.reached.add(known.unit.name);
   }
 
-  /** A leader listens that knows nothing: all is owed. */
+  /** Starts a full report for a newly connected leader. */
   start(): void {
     this.stop();
     this.active = true;
@@ -42,7 +42,7 @@ export class FleetReport {
     this.sessionsDirty = true;
   }
 
-  /** Nobody listens. */
+  /** Stops reporting when no leader is connected. */
   stop(): void {
     this.active = false;
     this.complete = false;
@@ -63,7 +63,7 @@ export class FleetReport {
     }
     for (const { unit } of delta.upserts) {
       if (unitKinds[unit.kind].live) {
-        // Addresses come and go without end; that there are some is news once.
+        // Addresses change constantly, so report only the first time that there are any.
         if (!hasEndpoints(unit) || this.reached.has(unit.name)) continue;
         this.reached.add(unit.name);
         this.filled.add(unit.name);
@@ -73,7 +73,7 @@ export class FleetReport {
     }
   }
 
-  /** The next message, or null when all is told. Messages that follow each other in one turn belong to one moment. */
+  /** The next message, or null if nothing is pending. Messages built in one turn describe the same state. */
   next(): ToLeader | null {
     if (!this.active) return null;
     if (this.sessionsDirty) {
@@ -166,7 +166,7 @@ function reportOf(session: Session, behind: readonly string[] | null): SessionRe
   const refusals = [...rejected].slice(0, mostRejected).map(([unit, found]) => {
     const diagnostics = found.slice(0, mostFindings).map((each) => ({ ...each, message: shortened(each.message) }));
     room -= JSON.stringify(diagnostics).length;
-    // That a unit is refused must be told, or it would count as served; why, only as long as there is room.
+    // A rejection must be reported, or the unit would count as served. Its reasons are included only if they fit.
     return { unit, diagnostics: room > 0 ? diagnostics : [] };
   });
   return {

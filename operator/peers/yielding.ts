@@ -1,6 +1,6 @@
-// When a replica that may be behind leaves its proxies to the others: never all of them. A kind that the API server
-// fails to list keeps every replica equally behind, and then proxies must not be sent from one to the next. So whoever
-// leads serves, and there is always one; one that is behind gives another the chance to lead first.
+// Decides when a possibly stale replica hands its proxies to the others. If the API server cannot list a kind, all
+// replicas are equally stale, and proxies must not bounce between them. The leader therefore always serves, but a stale
+// leader first gives another replica the chance to lead.
 
 import type { Election } from '#operator/kubernetes/election.ts';
 import type { Clock } from '#proxy/process/clock.ts';
@@ -23,7 +23,7 @@ export interface Yielding extends Disposable {
 
 /** Milliseconds. */
 const lookMs = 2_000;
-/** Two that are both behind must not hand the Lease to and fro, least of all when a kind fails for days. */
+/** Stops two stale replicas from passing the Lease back and forth, especially if a kind fails for days. */
 const resignMs = 300_000;
 const longestMs = 3_600_000;
 
