@@ -1,5 +1,5 @@
-// What every file states now, and which file an object comes from when several state it. A change of one file costs
-// what that file holds: events are made from its difference, not from a walk over everything.
+// Tracks the objects that each file defines, and which file wins when several define the same one. Events come from the
+// changed file's diff, so their cost depends only on that file's size.
 //
 // While a document of a file cannot be read as an object, nothing that the file stated before is taken away: a slip in
 // `kind` must not end traffic. The same holds for an edit that makes an object invalid. Nor is anything while the file may be half written: then all of it stays as it was, until
@@ -20,19 +20,19 @@ export type EditJudge = (known: RawObject, edited: RawObject) => readonly Diagno
 
 interface FileState extends Statement {
   readonly parts: ReadonlyMap<string, YamlPart>;
-  /** The first statement of each key, by key. */
+  /** The first definition of each key. */
   readonly objects: Map<string, RawObject>;
   /** Findings that concern this file alone. */
   readonly findings: readonly Diagnostic[];
-  /** Findings last told, with those about other files. */
+  /** The last reported findings, including those that involve other files. */
   told: readonly Diagnostic[];
 }
 
 export class FileTable {
   private readonly files = new Map<string, FileState>();
-  /** Files that state a key; the first in order counts. */
+  /** The files that define each key; the first in order wins. */
   private readonly claims = new Map<string, Set<string>>();
-  /** What was last told of a key. */
+  /** The last reported object of each key. */
   private readonly told = new Map<string, RawObject>();
   private readonly judge: EditJudge;
 
@@ -45,7 +45,7 @@ export class FileTable {
     return this.files.keys();
   }
 
-  /** Whether the file states any object. */
+  /** Whether the file defines any object. */
   states(place: string): boolean {
     return (this.files.get(place)?.objects.size ?? 0) > 0;
   }
@@ -252,7 +252,7 @@ function readOnce(value: unknown, location: string): DocumentReading {
   return reading;
 }
 
-/** The one known before when nothing changed, so that nobody is told; else with those of its parts that did not. */
+/** Returns the known object if nothing changed, which suppresses the event. Otherwise reuses its unchanged parts. */
 function sameAs(known: RawObject | undefined, object: RawObject): RawObject {
   return known === undefined ? object : sharedValue(known, object);
 }

@@ -1,5 +1,5 @@
-// The file source: a folder of manifests, or one, as objects. Told by the system's watches, and by a slow look at
-// everything, because watches miss things (network mounts, links that change elsewhere, too many folders).
+// The file source, which reads objects from a manifest or a folder of them. It uses file system watches plus a slow
+// full scan, because watches miss changes (network mounts, links that change elsewhere, too many folders).
 //
 //   watch ─▶ dirty places ─▶ quiet for 15 ms, 150 ms at most ─▶ read ─▶ table ─▶ events
 //   every 5 s ─▶ what has another size or time ───────────────▶ ┘
@@ -28,7 +28,7 @@ import type { ObjectEvent, ObjectSource } from './object-event.ts';
 export interface FileSourceOptions {
   /** Absent = every edit that can be read is taken. */
   readonly judge?: EditJudge;
-  /** Milliseconds between two looks at everything. */
+  /** Milliseconds between full scans. */
   readonly pollMs?: number;
   /** Milliseconds without a change before a file is read. */
   readonly quietMs?: number;
@@ -120,7 +120,7 @@ class FileSource implements ObjectSource {
     for (const [place, { until }] of this.unsettled) if (now >= until) this.dirty.add(place);
   }
 
-  /** True when a watch has told something before `ms` have passed. */
+  /** Resolves with true if a watch fires within `ms`. */
   private async woken(ms: number): Promise<boolean> {
     if (this.stopped.signal.aborted) return true;
     const told = Promise.withResolvers<boolean>();
@@ -135,7 +135,7 @@ class FileSource implements ObjectSource {
   private async readDirty(): Promise<ObjectEvent[]> {
     const places = [...this.dirty].toSorted();
     this.dirty = new Set();
-    // With the folder or its volume gone no file of it was removed: see below.
+    // If the folder or its volume is gone, its files do not count as removed; see below.
     const now = await findBase(this.place);
     if (this.base === null || now?.volume !== this.volume) return this.readEverything();
     return this.readFiles(this.base.folder, places);
@@ -157,7 +157,7 @@ class FileSource implements ObjectSource {
       file === null
         ? await listFolder(folder)
         : { files: [file], folders: [folder], unread: [], problems: new Map<string, FileProblem>() };
-    // What came into a folder before its watch did would be seen late: look once more.
+    // Scan again to find files created before their folder's watch started.
     if (this.watchOnly(listing.folders)) this.everything = true;
     if (listing.files.length === 0 && this.signatures.size > 0 && volume !== this.volume) {
       return this.lost(
@@ -174,7 +174,7 @@ class FileSource implements ObjectSource {
     }
     addAll(events, await this.readFiles(folder, changed));
     addAll(events, this.tellProblems(listing.problems));
-    // A look at everything costs up to a twentieth of the time, however many files there are.
+    // Full scans take at most 5% of the time, however many files there are.
     const now = performance.now();
     this.nextLook = now + Math.max(this.pollMs, 20 * (now - started));
     return events;
@@ -255,7 +255,7 @@ class FileSource implements ObjectSource {
         this.watchers.set(folder, watcher);
         more = true;
       } catch {
-        // No watch to be had (their number is limited): the slow look finds the changes.
+        // The number of watches is limited. Without one, the full scan finds the changes.
       }
     }
     return more;
@@ -274,7 +274,7 @@ class FileSource implements ObjectSource {
     this.wake();
   }
 
-  /** The manifest that an event is about, null when it may be about more, undefined when it concerns nobody. */
+  /** The manifest that an event affects; null if it may affect several, undefined if none. */
   private dirtyPlace(folder: string, name: string): string | null | undefined {
     if (this.base === null) return name === path.basename(this.place) ? null : undefined;
     if (this.base.file !== null) return name === this.base.file ? name : undefined;

@@ -32,7 +32,7 @@ export interface KubernetesOptions {
   readonly client: ApiClient;
   /** Empty: all of them, and the kinds that belong to none. */
   readonly namespaces: readonly string[];
-  /** Of the HTTPServers that are ours: Secrets of others are not asked for. */
+  /** The class of our HTTPServers. Secrets of other classes are not fetched. */
   readonly className?: string;
   /** `namespace/name` of Secrets that are read whether or not an object names them. */
   readonly secrets?: readonly string[];
@@ -48,15 +48,15 @@ export interface KubernetesOptions {
 }
 
 export interface KubernetesSource extends ObjectSource {
-  /** What keeps it from being synced, as a line; null when nothing does that is known. */
+  /** Why the initial sync is blocked, in one line; null if no cause is known. */
   readonly blocked: string | null;
   /** Kinds whose watches are silent for 90 s although the API server answers. */
   stalled(): readonly string[];
   /** Uid, version and status of an object that we write status to. */
   observed(key: string): Observed | undefined;
-  /** Calls back with the key of each object that came in another version; returns what ends that. */
+  /** Calls `listener` with the key of each object that has a new version. Returns an unsubscribe function. */
   onObserved(listener: (key: string) => void): () => void;
-  /** How far each kind was followed, and the last change that was told of it; null while an object is held back. */
+  /** Each kind's watch position and last reported change; null while an object is held back. */
   versions(): ObjectVersions | null;
   /** By kind, over all namespaces. */
   counts(): ReadonlyMap<string, ListWatchCounts>;
@@ -118,7 +118,7 @@ class ClusterSource implements KubernetesSource {
       random,
       reach: options.client.reach,
     });
-    // Of nobody's concern when it is disposed before it was started.
+    // Avoids an unhandled rejection if the source is disposed before it starts.
     this.first.promise.catch(() => undefined);
   }
 
@@ -130,7 +130,7 @@ class ClusterSource implements KubernetesSource {
       if (kind.feature === 'configMaps' && !configMaps) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.scope === 'Cluster' || namespaces.length === 0) {
-        // What belongs to no namespace may not be read by someone who may read a few of them.
+        // Permissions limited to some namespaces do not cover cluster-scoped kinds.
         if (namespaces.length === 0) this.watch(kind, '');
       } else {
         for (const namespace of namespaces) this.watch(kind, namespace);

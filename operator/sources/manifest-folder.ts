@@ -1,6 +1,6 @@
-// What lies in a folder of manifests, or at the place of a single one, read with care: bounded in number, depth and
-// size, no links out of the folder, no pipes or devices. Names that begin with a dot are not looked at; that is how
-// Kubernetes lays out mounted ConfigMaps (`web.yaml` links to `..data/web.yaml`) and editors hide their copies.
+// Lists and reads manifests defensively: their number, depth and size are bounded, and pipes, devices and links out of
+// the folder are excluded. Names that begin with a dot are skipped, because Kubernetes uses them in mounted ConfigMaps
+// (`web.yaml` links to `..data/web.yaml`) and editors for their copies.
 
 import { constants, type BigIntStats } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
@@ -23,7 +23,7 @@ export interface FolderListing {
   readonly files: readonly string[];
   /** Absolute. */
   readonly folders: readonly string[];
-  /** Relative, `` = the root. Nobody knows what is in them now, so what was there before is not gone. */
+  /** Unreadable folders, relative (`` = the root). Their previous contents do not count as removed. */
   readonly unread: readonly string[];
   /** By place. */
   readonly problems: ReadonlyMap<string, FileProblem>;
@@ -120,7 +120,7 @@ export async function readInside(
 }
 
 async function readBytes(real: string): Promise<Buffer | FileProblem> {
-  // Without waiting, because opening a pipe would block until somebody writes to it; and no link any more.
+  // Non-blocking, because opening a pipe would wait for a writer. Links are no longer followed here.
   const handle = await open(real, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
   try {
     const stat = await handle.stat();

@@ -8,12 +8,12 @@ export type ObjectEvent =
   | { type: 'delete'; key: ObjectKey }
   /** While a namespace is being deleted, its objects count as deleted. */
   | { type: 'namespace'; name: string; terminating: boolean }
-  /** Everything that exists at the start has been told. Comes exactly once. */
+  /** The initial sync is complete. Sent exactly once. */
   | { type: 'synced' }
   /** Findings about what could not become an object; replaces all earlier findings of that place (a file). */
   | { type: 'diagnostics'; place: string; diagnostics: readonly Diagnostic[] };
 
 export interface ObjectSource extends AsyncDisposable {
-  /** Starts telling. Events of one batch are told in one call. Resolves once `synced` was told. */
+  /** Starts emitting events, one call per batch. Resolves after `synced` was emitted. */
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void>;
 }

@@ -1,4 +1,4 @@
-// What the operator counts about the API server.
+// The operator's metrics about the API server.
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';

@@ -64,7 +64,7 @@ function plainLines(text: string): string {
   return lines.includes('\ufeff') ? lines.replace(/^\ufeff/gm, '') : lines;
 }
 
-/** One document, for a person to read: nothing is folded and nothing said by reference. */
+/** Writes one human-readable document, without line folding or aliases. */
 export function writeYaml(value: unknown): string {
   return dump(value, { lineWidth: -1, noRefs: true });
 }
