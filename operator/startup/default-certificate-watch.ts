@@ -1,6 +1,6 @@
-// Says when the Secret that `--default-certificate` names is missing, spoilt or over, and when it is mended: proxies
-// keep what they had meanwhile, so nobody would notice before the first of them that is new. No object names this
-// Secret, so there is no condition that could tell. Called by the composition root.
+// Logs when the `--default-certificate` Secret is missing, invalid or expired, and when it is fixed. Running proxies
+// keep their previous certificate, so the problem would go unnoticed until a new proxy starts. No object refers to this
+// Secret, so no condition can report it. Called by the composition root.
 
 import type { Log } from '#proxy/process/log.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
@@ -19,7 +19,7 @@ export interface CertificateWatchKit {
   readonly log: Log;
 }
 
-/** How often an end that has come is noticed. */
+/** Interval between expiry checks. */
 const lookMs = 60_000;
 
 /** `secret`: `namespace/name`. */
@@ -31,7 +31,7 @@ export function watchDefaultCertificate(secret: string, kit: CertificateWatchKit
   let told: string | null = null;
   const look = (): void => {
     const now = store.get(`Secret/${secret}`) ?? null;
-    // Objects are frozen: what is the same one says the same.
+    // Objects are frozen, so the same reference means the same content.
     if (now !== seen) judged = judge(now);
     seen = now;
     const over = judged.fault === null && judged.notAfter <= wallClock();

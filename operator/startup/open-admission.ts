@@ -28,7 +28,7 @@ export interface AdmissionKit {
   readonly leadership: Leadership;
   readonly metrics: Metrics;
   readonly log: Log;
-  /** Ends what is opened here. */
+  /** Disposes of everything opened here. */
   readonly run: AsyncDisposableStack;
 }
 
@@ -39,7 +39,7 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   const { store, compiling: compiler, compiled, authority, client, leadership, log, run } = kit;
   const service = `${release}-webhook`;
   const ofService = podNamespace === '' ? [] : [`${service}.${podNamespace}`, `${service}.${podNamespace}.svc`];
-  // The configuration belongs to no namespace, where another one may have a release of this name.
+  // The configuration is cluster-scoped, and another namespace may have a release of the same name.
   const name = podNamespace === '' ? service : `${service}.${podNamespace}`;
   const names = [...ofService, ...settings.names, address.host].filter((each) => each !== '');
   const { className: ingressClass, controller: ingressController, classByName } = ingressOptionsOf(settings);

@@ -1,5 +1,5 @@
-// The default certificate of a fleet for which no Secret is named, brought to compile as an object of a name that none in
-// a cluster has, before anything is compiled and whenever it changes. Called by the composition root.
+// Supplies the fleet's default certificate when no Secret is configured. Compile receives it before the initial compile
+// and on each change, as an object whose name cannot occur in a cluster. Called by the composition root.
 
 import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -16,7 +16,7 @@ export interface DefaultCertificateKit {
   readonly client: ApiClient;
   readonly leadership: Leadership;
   readonly log: Log;
-  /** Ends what is opened here. */
+  /** Disposes of everything opened here. */
   readonly run: AsyncDisposableStack;
   readonly signal?: AbortSignal;
 }

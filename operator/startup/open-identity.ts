@@ -1,5 +1,5 @@
-// How proxies know this operator and it knows them: in a cluster by an authority in a Secret and tokens that the API
-// server judges, elsewhere by two files in its state folder. Called by the composition root.
+// Sets up mutual authentication of operator and proxies. A cluster uses a CA in a Secret and tokens that the API server
+// verifies; elsewhere, two files in the state folder serve instead. Called by the composition root.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ export interface IdentityKit {
   readonly client: ApiClient | null;
   readonly leadership: Leadership;
   readonly log: Log;
-  /** Ends what is opened here. */
+  /** Disposes of everything opened here. */
   readonly run: AsyncDisposableStack;
   readonly signal?: AbortSignal;
 }
@@ -48,7 +48,7 @@ export async function openIdentity(settings: OperatorSettings, kit: IdentityKit)
   return { authority, verifier, cluster: null, names };
 }
 
-/** What lasts: certificates, and the secret of session tickets, follow what the API server has. */
+/** Keeps certificates and the session ticket secret in sync with the API server. */
 export function followIdentity(
   { authority, cluster }: Identity,
   { push, sessions, metrics, run }: IdentityUsers,

@@ -1,5 +1,5 @@
-// How the replicas of an operator in a cluster stand to each other: who leads, by a Lease, and what they tell the leader
-// of their proxies. Without a Pod's namespace there is one replica, which writes. Called by the composition root.
+// Sets up leader election by a Lease, and the replicas' reports to the leader about their proxies. Without a Pod
+// namespace there is a single replica, which always writes. Called by the composition root.
 
 import { readFile } from 'node:fs/promises';
 import type { Admin } from '#proxy/process/admin.ts';
@@ -28,7 +28,7 @@ export interface Replica {
 
 interface Kit {
   readonly log: Log;
-  /** Ends what is opened here. */
+  /** Disposes of everything opened here. */
   readonly run: AsyncDisposableStack;
 }
 
