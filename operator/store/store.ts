@@ -7,7 +7,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
 
-/** What compile is told: an object as it is now, or the key of one that is gone. */
+/** The input of compile: an object's current state, or the key of a deleted one. */
 export type ObjectChange =
   | { readonly type: 'upsert'; readonly object: RawObject }
   | { readonly type: 'delete'; readonly key: string };
@@ -15,7 +15,7 @@ export type ObjectChange =
 export interface Store {
   /** Grows by one with every event that mattered. */
   readonly sequence: number;
-  /** The source has told everything that existed at the start. */
+  /** The source has completed its initial sync. */
   readonly synced: boolean;
   /** Takes a batch. Returns whether any of it mattered; listeners are called once, afterwards. */
   apply(events: readonly ObjectEvent[]): boolean;
