@@ -1,5 +1,5 @@
-// The flags that validate, compile, status and explain share: which objects are meant, how they would be compiled, and
-// in what form the answer is given. The flags about Ingress are the operator's own, so that the answer is its answer.
+// Flags shared by validate, compile, status and explain: which objects to read, how to compile them, and the output
+// format. The Ingress flags are the operator's own, so that the results match.
 
 import { z } from 'zod';
 import type { CompilerOptions } from '#operator/compile/compile.ts';
@@ -53,7 +53,7 @@ export interface CommandArguments<S = CommandSettings> {
   readonly cluster: boolean;
   /** Because a flag says so. */
   readonly clusterNamed: boolean;
-  /** What is compiled by, and the settings, with the flags of an operator where they are not stated. */
+  /** Returns the settings and compile options, using an operator's flags for those that were not given. */
   readonly adopt: (flags: readonly string[]) => { readonly settings: S; readonly compiler: CompilerOptions };
 }
 

@@ -1,4 +1,4 @@
-// Who states a host that nobody serves: the question behind a 404 is mostly why an object that is there does not count.
+// Finds the objects that declare an unserved host. After a 404, users usually want to know why their object is ignored.
 
 import type { AnyUnit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
@@ -9,10 +9,10 @@ import { whyNotOurs } from './not-ours.ts';
 import { findingLines } from './print.ts';
 import type { Input } from './read-input.ts';
 
-/** Lines that are told. */
+/** The maximum number of lines shown. */
 const most = 20;
 
-/** What keeps each object that states the host from serving it, as far as objects tell. */
+/** Explains why each object that declares the host does not serve it, as far as the objects show. */
 export function claimsOf(host: string, input: Input, { findings, units, statuses }: Judgement): string[] {
   const why = whyNotOurs(input.objects, input.compiler);
   const served = listenersByOrigin(units);
@@ -64,7 +64,7 @@ function mappings(value: unknown): Readonly<Record<string, unknown>>[] {
   return Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : [];
 }
 
-/** The hosts that a listener has, for whoever asked it for another. */
+/** A listener's hosts, shown when the requested one is not among them. */
 export function hostsOfListener(units: ReadonlyMap<string, AnyUnit>, listener: string): string[] {
   const hosts = new Set<string>();
   for (const owner of units.values()) {

@@ -29,7 +29,7 @@ export function judge(input: Input, now: () => number): Judgement {
   for (const object of input.objects) {
     const key = keyOf(object);
     if (!input.judged.has(key)) continue;
-    // What depends on the clock is the status's; kinds without one have compile's findings.
+    // Time-dependent findings come from the status. Kinds without one have only compile's findings.
     const found = table.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
     addAll(
       findings,

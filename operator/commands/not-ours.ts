@@ -1,5 +1,5 @@
-// Which objects of a cluster are left to another gateway, and by what: an answer about objects that says nothing of them
-// would leave whoever misspelt a class to search. Compile has no findings about them, for they may be all right.
+// Explains which cluster objects are left to another gateway, and why, so that a misspelt class is easy to spot.
+// Compile has no findings for them, since they may be correct.
 
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
@@ -9,7 +9,7 @@ import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
 import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 
-/** A line that goes on from the name of the object; null = it is ours, or nobody's and has a finding. */
+/** Text to follow the object's name; null if the object is ours, or belongs to no gateway and has a finding. */
 export type WhyNotOurs = (object: RawObject) => string | null;
 
 export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptions): WhyNotOurs {

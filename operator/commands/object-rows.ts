@@ -1,5 +1,5 @@
-// What is known about the status of each object, from whoever knows: the objects of a cluster, where operators wrote it;
-// an operator's debug page; or a compile of files, where no proxy takes part.
+// Collects each object's status from one of three sources: the status stored in a cluster, an operator's debug page, or
+// a compile of files without any proxy.
 
 import type { Observed } from '#operator/kubernetes/read-object.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
@@ -29,13 +29,13 @@ export function rowsOfFiles(input: Input, { statuses }: Judgement): ObjectRow[] 
     .filter(({ object }) => input.judged.has(keyOf(object)))
     .map(({ object, conditions, diagnostics }) => {
       const notOurs = why.get(keyOf(object)) ?? null;
-      // Whether it runs nobody knows here.
+      // Whether the object runs is unknown here.
       const told = isOurs(notOurs, diagnostics) ? conditions.filter(({ type }) => type !== 'Programmed') : [];
       return { ...object, conditions: told, addresses: [], findings: diagnostics, outdated: false, notOurs };
     });
 }
 
-/** Of what is left to others, or to nobody for want of its class, no condition is true. */
+/** No condition is true for an object that belongs to another gateway or whose class is missing. */
 function isOurs(notOurs: string | null, findings: readonly Diagnostic[]): boolean {
   return notOurs === null && !findings.some(({ code }) => code === 'IngressClassNotFound');
 }

@@ -1,6 +1,5 @@
-// By which flags the operator of a cluster compiles: those of its Deployment, found by the labels that the chart gives
-// it. So that an answer is that operator's answer without anybody typing its flags again. Where none is found, or it
-// may not be read, the defaults count, and a note says so.
+// Reads the compile flags from the operator's Deployment, found by the chart's labels, so that commands match that
+// operator without the user repeating its flags. If it is missing or unreadable, the defaults apply and a note says so.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { troubleOf } from '#operator/kubernetes/trouble.ts';

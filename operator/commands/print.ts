@@ -1,5 +1,5 @@
-// Answers in the form that was asked for. Text from objects is shown without control characters; that it holds no
-// secret is up to who made it.
+// Prints results in the requested format. Control characters are removed from object text; the caller must redact
+// secrets.
 
 import type { ObjectKey } from '#operator/resources/object.ts';
 import { visible } from '#operator/status/print.ts';
@@ -19,7 +19,7 @@ export function printed(form: Form, value: unknown, text: () => string): string 
 export function findingLines(findings: readonly PlacedFinding[]): string[] {
   return findings.map(({ severity, code, object, path, message, location }) => {
     const { kind, namespace, name } = object;
-    // Of a file nothing but its place is told.
+    // A file is identified by its location alone.
     const whose = kind === 'File' ? '' : `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}: `;
     const where = location === '' ? '' : `${location}: `;
     return `${severity}: ${where}${whose}${path === '' ? '' : `${path}: `}${message} [${code}]`;
@@ -31,7 +31,7 @@ export function placeOf({ kind, namespace, name }: ObjectKey, location: string):
   return `${location === '' ? '' : `${location}: `}${kind} ${namespace}/${name}`;
 }
 
-/** Files and documents that could not be read and are missing from an answer, to standard error; how many there are. */
+/** Reports unreadable files and documents, which the result omits, to standard error. Returns their number. */
 export function tellUnread(
   { places }: { readonly places: readonly PlacedFinding[] },
   { err }: Pick<Terminal, 'err'>,

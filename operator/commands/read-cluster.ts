@@ -1,6 +1,6 @@
-// The objects of a cluster as they are now, for a command that asks once: what the Kubernetes source would tell, with
-// the Secrets and ConfigMaps that they refer to. Nothing is watched and nothing written. A kind that may not be read ends
-// the command, since an answer made of half a cluster would be a wrong one; a Secret or ConfigMap that may not is told.
+// Reads a cluster's objects once for a command: those that the Kubernetes source would report, with their Secrets and
+// ConfigMaps. Nothing is watched or written. A forbidden kind fails the command, since a result from half a cluster
+// would be wrong. A forbidden Secret or ConfigMap is only reported.
 
 import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
 import { objectPath } from '#operator/kubernetes/collection.ts';
@@ -23,7 +23,7 @@ export interface ClusterReading {
   readonly objects: readonly RawObject[];
   /** Status, by object key, of the kinds that get one from us. */
   readonly observed: ReadonlyMap<string, Observed>;
-  /** What the answer has to be read with, as lines. */
+  /** Caveats about the result, one per line. */
   readonly notes: readonly string[];
 }
 
@@ -80,7 +80,7 @@ async function terminatingNamespaces(client: ApiClient): Promise<ReadonlySet<str
   }
 }
 
-/** An answer about a namespace that is not there, and so about nothing, must not look as if all were well. */
+/** An empty result for a namespace that does not exist must not look like success. */
 async function existing(client: ApiClient, namespace: string): Promise<void> {
   try {
     await client.request({ path: `/api/v1/namespaces/${encodeURIComponent(namespace)}` });
@@ -88,7 +88,7 @@ async function existing(client: ApiClient, namespace: string): Promise<void> {
     if (error instanceof ApiError && error.status === 404) {
       throw new SettingsError(`there is no namespace ${namespace}; correct --namespace`, { cause: error });
     }
-    // Who may not ask, or cannot now, is told of no objects.
+    // If the check is forbidden or fails, the result simply lists no objects.
     if (!(error instanceof ApiError) || error.status !== 403) throw error;
   }
 }
@@ -98,7 +98,7 @@ async function readKind(
   kind: ResourceKind,
   namespaces: readonly string[],
 ): Promise<{ kept: KeptObject[]; note?: string }> {
-  // What belongs to no namespace may not be read by someone who may read a few of them.
+  // Permissions limited to some namespaces do not cover cluster-scoped kinds.
   if (kind.scope === 'Cluster' && namespaces.length > 0) return { kept: [] };
   try {
     const places = namespaces.length === 0 ? [''] : namespaces;

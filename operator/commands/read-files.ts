@@ -1,5 +1,5 @@
-// The objects of files, folders and standard input, read once: Kubernetes' and Easegress's form side by side, as the
-// file source reads them. Places are told as they were typed.
+// Reads objects once from files, folders and standard input, in Kubernetes or Easegress format, as the file source
+// does. Paths are reported as the user typed them.
 
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -33,7 +33,7 @@ function states(table: FileTable, place: string): boolean {
   return [...table.places].some((file) => (file === place || file.startsWith(below)) && table.states(file));
 }
 
-/** Else a wrong folder, or a pipe whose first half has failed, would pass for well. */
+/** Otherwise a wrong folder, or a pipe whose producer failed, would look like success. */
 function nothingIn(place: string): ObjectEvent[] {
   const message = 'it contains no objects; correct the path after -f (in a folder, *.yaml, *.yml and *.json are read)';
   return [{ type: 'diagnostics', place, diagnostics: [aboutFile(place, { code: 'FileUnreadable', message })] }];

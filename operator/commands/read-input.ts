@@ -1,5 +1,5 @@
-// What a command is about: objects of files, of a cluster, or both. With both the files go before: they are what the
-// cluster would have if they were applied, and only they are judged.
+// A command's input: objects from files, a cluster, or both. With both, the files override the cluster as if they had
+// been applied, and only their objects are validated.
 
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';

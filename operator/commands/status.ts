@@ -1,5 +1,5 @@
-// `easegress status`: what is accepted, what leads nowhere, what runs where, and which proxies are behind and why.
-// Exit code 1 when something is not as its object says.
+// `easegress status`: accepted objects, unresolved references, what runs where, and which proxies lag and why. Exits
+// with 1 if any object is not served as specified.
 
 import { SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, readArguments } from './arguments.ts';
@@ -69,7 +69,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   return unread > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
 }
 
-/** What nothing refers to is not wrong. */
+/** An unreferenced object is not an error. */
 function isWrong({ conditions, outdated }: ObjectRow): boolean {
   return outdated || conditions.some(({ status, reason }) => status !== 'True' && reason !== 'Unused');
 }
@@ -78,7 +78,7 @@ function isBehind({ state, rejected }: ProxyRow): boolean {
   return state !== 'current' || rejected.length > 0;
 }
 
-/** Each once: of one that an operator serves and the leader has heard of, what its own operator says. */
+/** Lists each proxy once, preferring its own operator's data to the leader's. */
 function proxyRows(operators: readonly OperatorPages[], judged: Judgement | null): ProxyRow[] {
   const rows = new Map<string, ProxyRow>();
   const rejections = (rejected: Readonly<Record<string, readonly string[]>>): ProxyRow['rejected'] =>
@@ -111,7 +111,7 @@ function proxyRows(operators: readonly OperatorPages[], judged: Judgement | null
   return [...rows.values()].toSorted((a, b) => (a.proxy < b.proxy ? -1 : 1));
 }
 
-/** Proxies of replicas that nobody was asked about are known to the leader only. */
+/** Only the leader knows the proxies of replicas that were not queried. */
 function unknownNote(operators: readonly OperatorPages[]): string {
   const [follower] = operators;
   if (follower === undefined || operators.some(({ leader }) => leader === '')) return '';

@@ -1,5 +1,5 @@
-// Where a command reads and writes: the process in the product, texts in tests. Commands return their exit code: 0 done,
-// 1 what was asked about is wrong or could not be had, 2 called wrongly.
+// A command's input and output: the process in production, strings in tests. Commands return their exit code: 0 for
+// success, 1 if the subject is invalid or unavailable, 2 for a usage error.
 
 export interface Terminal {
   readonly env: Readonly<Record<string, string | undefined>>;
