@@ -50,7 +50,7 @@ const terminal: Terminal = {
   env: process.env,
   stdin: () => buffer(process.stdin),
   out: (text) => {
-    // Whoever has read enough (`| head`) closes the pipe.
+    // A reader such as `| head` may close the pipe early.
     if (process.stdout.listenerCount('error') === 0) process.stdout.on('error', endOfPipe);
     process.stdout.write(text);
   },
@@ -62,10 +62,10 @@ function endOfPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
 }
 
-/** What only a proxy needs that takes its units from elsewhere. */
+/** Settings needed only by a proxy with a remote operator. */
 const remoteSettings = ['operator', 'tokenFile', 'caFile', 'ca', 'units'];
 
-/** How the last word of a process is told. */
+/** Prints the final message before the process exits. */
 let lastWord = (text: string): void => void process.stderr.write(`${text}\n`);
 
 if (isMainThread) {
@@ -77,7 +77,7 @@ if (isMainThread) {
   void runDataThread();
 }
 
-/** Returns the exit code: 0 a clean end, 1 it could not run, 2 it was called wrongly. */
+/** Returns the exit code: 0 for success, 1 for a failure, 2 for a usage error. */
 async function main(argv: readonly string[]): Promise<number> {
   const [name = 'help', ...rest] = argv;
   if (name === '--help' || name === '-h') return showHelp(rest);
@@ -138,7 +138,7 @@ async function explainRequest(argv: readonly string[]): Promise<number> {
   return explainCommand(argv, terminal, explain);
 }
 
-/** What a proxy lacks to find its operator. Said before anything is started. */
+/** Reports missing settings for connecting to the operator, before anything starts. */
 function missing({ operator, tokenFile, caFile, ca }: ProxySettings): string | null {
   if (operator.length === 0)
     return 'set the address of the operator, as in --operator 127.0.0.1:9443, or a file with --units';
@@ -249,7 +249,7 @@ async function showHelp(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
-/** What a person can mend is one line; anything else is a fault of ours and shows its stack. */
+/** An error that the user can fix is one line. Any other is an internal error and shows its stack. */
 async function faultOf(command: string, error: unknown): Promise<number> {
   const { SettingsError } = await import('#proxy/process/flags.ts');
   if (error instanceof SettingsError) return complain(`easegress ${command}: ${error.message}`, 2);
@@ -267,7 +267,7 @@ async function faultOf(command: string, error: unknown): Promise<number> {
   return complain(`easegress ${command}: ${bug ? (error.stack ?? error.message) : error.message}`, 1);
 }
 
-/** From now on in the form of the log, if that is JSON: whoever collects it reads every line so. */
+/** If the log is JSON, prints later messages as JSON too, because a collector parses every line. */
 async function speak({
   logLevel: level,
   logFormat: format,

@@ -237,7 +237,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const fleet = peers?.fleet ?? run.use(new FleetSharing(control.sessions, systemClock));
   registerFleetMetrics(metrics, fleet, leadership);
   if (peers !== null) run.defer(peers.onComplete(() => control.writer?.refresh()));
-  // What objects were given by the leader before us is to be seen before we write.
+  // Read the status that the previous leader wrote before writing our own.
   run.defer(leadership.onChange(() => control.loop.acked(control.sessions.acks(), 'all')));
   const stalled = (): boolean => (cluster?.stalled() ?? []).length > 0;
   const unready = openYielding(replica, stalled, { sessions: control.sessions, run });
@@ -362,7 +362,7 @@ export function registerPages(
   admin.debug('files', () => [...store.placeDiagnostics().values()].flat());
 }
 
-/** `?name=` narrows a page to what bears it. */
+/** `?name=` filters a page by name. */
 function namedOrAll<T extends { readonly name: string }>(
   all: readonly T[],
   name: string | undefined,

@@ -63,7 +63,7 @@ export function readCertificates(
   return { certificates, unusable, clientCa, clientCrl, findings, refused };
 }
 
-/** Whoever states certificates means TLS: serving in the clear would be more open than meant. */
+/** Configuring certificates implies TLS. Serving cleartext would be less secure than intended. */
 function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): CertificateReading {
   const { certBase64 = '', keyBase64 = '', certs, keys, caCertBase64 = '', tls } = fields;
   const stated = {
