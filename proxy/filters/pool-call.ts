@@ -181,7 +181,7 @@ export function relayedClientOf({ realIp, peer }: RequestContext): RelayedClient
   return { address: realIp, port: realIp === address ? port : 0, localAddress, localPort };
 }
 
-/** Answers in place of the upstream: a response that another filter had made only changes its status. */
+/** Responds in place of the upstream. If another filter already made a response, only its status changes. */
 export function failCall(ctx: RequestContext, error: ProxyError): string {
   const earlier = ctx.response;
   if (earlier === null || earlier instanceof UpstreamResponse) {

@@ -1,5 +1,5 @@
-// What becomes of the response that was in the namespace before. Easegress merges header sets and so piles up those
-// of earlier attempts; here every answer starts from what was there before the first of them.
+// Merges an upstream's response with the one already in the namespace. Easegress accumulates the headers of earlier
+// attempts. Here each response starts from the headers that existed before the first attempt.
 
 import type { Body } from '#proxy/exchange/exchange.ts';
 import { HeaderList, sameName } from '#proxy/exchange/headers.ts';
@@ -26,7 +26,7 @@ export class UpstreamResponse implements PipelineResponse {
   }
 }
 
-/** Headers that an answer starts from when `earlier` is in the namespace. */
+/** The headers that a response starts from when `earlier` is in the namespace. */
 export function baseOf(earlier: PipelineResponse | null): HeaderList | null {
   if (earlier === null) return null;
   return earlier instanceof UpstreamResponse ? earlier.base : earlier.headers;

@@ -1,5 +1,5 @@
-// Mock: the first rule that fits answers in place of a server, after its delay. Everything that the answer consists
-// of is made when the filter is built.
+// Mock: the first matching rule responds in place of a server, after its delay. Responses are prepared when the filter
+// is built.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
