@@ -59,7 +59,7 @@ export function formatTrace(trace: PipelineTrace): string {
   return `pipeline(${trace.pipeline}): ${line === '' ? '<empty>' : line}`;
 }
 
-/** What Easegress calls tags: traces, calls of upstreams, remarks of filters, and why the answer is the gateway's. */
+/** Easegress's tags: traces, upstream calls, filter remarks, and why the gateway generated the response. */
 export function formatTags(record: RequestRecord): string {
   let tags = '';
   for (const trace of record.traces) tags = joinTag(tags, formatTrace(trace));

@@ -6,7 +6,7 @@ import { addOne, cell, type SeriesHandle } from '#proxy/process/series.ts';
 
 export const errorCodes = Object.keys(proxyErrors) as readonly ProxyErrorCode[];
 
-/** What a call of an upstream fails with by the upstream's doing. */
+/** The failures of an upstream call that the upstream itself causes. */
 export const upstreamReasons: readonly ProxyErrorCode[] = errorCodes.filter(
   (code) => proxyErrors[code].layer === 'upstream',
 );

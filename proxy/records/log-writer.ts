@@ -1,7 +1,6 @@
-// Access-log lines on their way to a descriptor, one writer per data thread. Lines are joined into batches, written
-// when a batch is large or 100 ms old, one write at a time; what comes faster than the descriptor takes it is dropped
-// and counted. A request never waits for its line. Where nothing can be written that is told once, and the place is
-// opened again with every batch until it can.
+// Writes access log lines, with one writer per data thread. Lines are batched and written when the batch is large or
+// 100 ms old, one write at a time. Lines that arrive faster than they can be written are dropped and counted, so a
+// request never waits. A write failure is reported once, and the destination is reopened for each batch until it works.
 //
 // A line becomes bytes at once. Kept as text until its batch is due, its pieces outlive the request, and every
 // collection of young objects copies them: that was a tenth of the CPU of a request.
@@ -11,9 +10,9 @@ import { close, openSync, write } from 'node:fs';
 export interface LogWriterOptions {
   /** `stdout`, or a file that is appended to. */
   readonly place: string;
-  /** Told how many lines were written or dropped. */
+  /** Called with the numbers of lines written and dropped. */
   readonly counted: (written: number, dropped: number) => void;
-  /** Told of the first write that fails, and with null of the first that succeeds again. */
+  /** Called on the first failed write, and with null when writes succeed again. */
   readonly troubled: (error: Error | null) => void;
   readonly flushMs?: number;
   /** Bytes that make a batch due at once. */
@@ -28,7 +27,7 @@ const batchBytes = 64 * 1024;
 const maxBytesPerUnit = 3;
 const lineEnd = 10;
 
-/** A pipe that nobody reads for the moment: tried again after this. */
+/** Retry delay for a pipe that is temporarily full. */
 const againMs = 10;
 
 export class LogWriter {
@@ -105,7 +104,7 @@ export class LogWriter {
         };
       });
     }
-    // One that is still written to is the system's to close.
+    // If a write is still in flight, leave the descriptor for the operating system to close.
     if (!this.writing) this.shut();
   }
 
@@ -169,7 +168,7 @@ export class LogWriter {
   private written(written: number, dropped: number): void {
     this.options.counted(written, dropped);
     this.writing = false;
-    // What came meanwhile has waited long enough when it is much, or when nothing more may come.
+    // Flush lines that arrived meanwhile if the batch is large or the writer is closed.
     if (this.closed || this.length >= this.flushLength) this.flush();
     else if (this.lines > 0) this.timer ??= setTimeout(this.flush, this.flushMs);
   }

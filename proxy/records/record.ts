@@ -33,12 +33,12 @@ export interface RequestRecord {
   requestId: string;
   /** As they are at the end: filters may have changed them. */
   requestHeaders: HeaderList;
-  /** null when no answer was sent. */
+  /** null when no response was sent. */
   responseHeaders: HeaderList | null;
 
-  /** 499 when the client left before the answer's head; 0 when the connection broke without one. */
+  /** 499 if the client left before the response head; 0 if the connection broke without one. */
   status: number;
-  /** Why the answer is not what an upstream or filter meant to say; null for a clean end. */
+  /** Why the response is not the one that an upstream or filter intended; null for a clean end. */
   error: ProxyErrorCode | null;
   /** `listener`, `router`, `pipeline`, `upstream`, `internal`; `` without an error. */
   errorLayer: string;
