@@ -57,13 +57,13 @@ export interface Proxy extends AsyncDisposable {
   drain(): Promise<void>;
 }
 
-/** Resolves when the pages answer and what the disk held serves; units from the operator come when they come. */
+/** Resolves once the admin pages and the units from disk are served, without waiting for the operator. */
 export async function startProxy(settings: ProxySettings, options: ProxyOptions = {}): Promise<Proxy> {
   await using run = new AsyncDisposableStack();
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   const metrics = createMetrics(log);
   let taken = (): string | null => 'loading units from the state folder';
-  // First: who asks whether the process lives must not end it for being slow.
+  // Start this first, so that a liveness probe does not kill a process that starts slowly.
   const admin = run.use(
     await startAdmin({
       address: settings.admin,

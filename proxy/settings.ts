@@ -148,15 +148,15 @@ export function readProxySettings(
   // Where others than the owner of the process write pipelines, its tokens and keys are not for them to serve.
   const isShared = stated.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
   const settings = { ...stated, isShared, fileRoots: stated.fileRoots ?? (isShared ? [] : null) };
-  // Every Pod is told the API server's address in this way. No tenant is to be served from there.
+  // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return isIP(apiServer) === 0 ? settings : { ...settings, refuseUpstreams: [...settings.refuseUpstreams, apiServer] };
 }
 
 /**
- * One less than the CPUs that the process may use, of which Node subtracts what a limit of its container takes. Without a
- * limit the chart says what the container requests: the node is others' as well, and a thread takes 45 MB before anybody
- * asks. So there are as many as are requested, and two at least, for one may be busy.
+ * The default thread count is one less than the usable CPUs, which Node derives from the container's limit. Without a
+ * limit it is the CPU request passed by the chart, because the node is shared and an idle thread takes 45 MB. The
+ * minimum is then two, since one thread may be busy.
  */
 export function usualThreads({ usable, all, request }: CpuFigures): number {
   const most = Math.max(1, usable - 1);
