@@ -73,7 +73,13 @@ export function digest(value: unknown): string {
 }
 
 export function sameUnit(a: CompiledUnit, b: CompiledUnit): boolean {
-  return a === b || (a.unit.name === b.unit.name && a.unit.hash === b.unit.hash && a.inputs === b.inputs);
+  if (a === b) return true;
+  return (
+    a.unit.name === b.unit.name &&
+    a.unit.hash === b.unit.hash &&
+    a.inputs === b.inputs &&
+    sameValue(a.substitute, b.substitute)
+  );
 }
 
 export function sameOutput(a: Output, b: Output): boolean {

@@ -12,6 +12,8 @@ export interface CompiledUnit {
   readonly inputs: string;
   /** Size of the unit as JSON. */
   readonly bytes: number;
+  /** Content of the same kind that proxies before protocol 1.12 get instead (ingress/nginx-substitutes.ts). */
+  readonly substitute?: AnyUnit['content'];
 }
 
 export interface CompileDelta {

@@ -120,3 +120,16 @@ export function requestHeader(name: string, value: string): Action {
 export function responseHeader(name: string, value: string): Action {
   return { responseHeader: { name, value } };
 }
+
+/** Whether the route refuses some requests. */
+export function restricts({
+  entrance,
+  limits,
+  addressRules,
+  authentication,
+  serverSteps,
+  steps,
+}: Readonly<Route>): boolean {
+  if (entrance.length + limits.length + addressRules.length + authentication.length > 0) return true;
+  return [...serverSteps, ...steps].some((step) => step.do.some(({ respond }) => (respond?.status ?? 0) >= 400));
+}

@@ -28,17 +28,20 @@ export interface UnitTables {
   listeners(): Iterable<KnownUnit>;
 }
 
+/** The first minor version of the protocol whose proxies need no substitutes. */
+const withoutSubstitutes = 12;
+
 /** The unit as a proxy gets it that speaks an older protocol: the same one when it uses nothing newer. */
 export function reducedUnit(known: KnownUnit, minor: number): KnownUnit {
   const { kind, name, origins, content } = known.unit;
-  const kept = contentFor(kind, content, minor);
+  const kept = contentFor(kind, minor < withoutSubstitutes ? (known.substitute ?? content) : content, minor);
   if (kept === content) return known;
   const { hash, bytes } = measureUnit(kind, name, kept, origins);
   // Nothing but the content differs, and that is still one of the kind.
   return knownUnit({ unit: { ...known.unit, hash, content: kept } as AnyUnit, inputs: known.inputs, bytes });
 }
 
-export function knownUnit({ unit, inputs, bytes }: CompiledUnit): KnownUnit {
+export function knownUnit({ unit, inputs, bytes, substitute }: CompiledUnit): KnownUnit {
   return {
     unit,
     inputs,
@@ -46,6 +49,7 @@ export function knownUnit({ unit, inputs, bytes }: CompiledUnit): KnownUnit {
     live: unitKinds[unit.kind].live,
     references: unitReferences(unit),
     hangsOn: unit.kind === 'owner' ? unit.content.listener : null,
+    ...(substitute === undefined ? {} : { substitute }),
   };
 }
 

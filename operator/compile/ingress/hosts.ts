@@ -13,6 +13,7 @@ import { challengedHost, hostMatches, type IngressHostClaim } from './claims.ts'
 import { hostTlsOf, type HostTlsReading } from './host-tls.ts';
 import { ingressPortCell } from './listeners.ts';
 import { type NginxShare, nginxShares } from './nginx-host.ts';
+import { withPlainOwner } from './nginx-substitutes.ts';
 import { ingressOrigin, oldestOf, servedMembers } from './order.ts';
 import type { CompiledUnit } from '../result.ts';
 import { isStrict, mayAnswerFor } from '../tenancy/hosts.ts';
@@ -165,7 +166,8 @@ export const ingressOwnerCell: CellKind<Output> = {
       else if (port === 'https') content.certificates = certificates;
       if (port === 'https' && tls !== undefined) content.tls = tls;
       const name = `owner/Ingress/${port}/${host}${challenged === null ? '' : '/challenges'}`;
-      return [emit('owner', name, content, [first, ...others])];
+      const owner = emit('owner', name, content, [first, ...others]);
+      return [members[0]?.nginx?.partlyProtected === false ? withPlainOwner(owner) : owner];
     });
     const closed = members.flatMap((member) => closedRule(member, host));
     return { units: [...units, ...closed], diagnostics };

@@ -27,7 +27,8 @@ import { ingressPortCell } from './listeners.ts';
 import { canaryFindings } from './nginx-canary.ts';
 import { isAffected } from './nginx-host.ts';
 import { plainMatch } from './nginx-paths.ts';
-import { NginxRoutes } from './nginx-routes.ts';
+import { NginxRoutes, type RulePaths } from './nginx-routes.ts';
+import { withSubstitute } from './nginx-substitutes.ts';
 import { ingressOptions } from './options.ts';
 import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
 import { lostHosts, secretFindings } from './tls.ts';
@@ -84,28 +85,23 @@ function compileIngress(
     if (claimed && share === null) diagnostics.push(notShared(read, parsed, host) ?? crowdedOut(parsed, host));
     if (!claimed || share === null) continue;
     const kept = paths.filter(({ at }) => share.lost[at] === undefined);
-    let contents: PathContent[];
+    let made: RulePaths;
     if (share.nginx !== undefined && (spec.nginx !== null || isAffected(share.nginx))) {
       nginx ??= new NginxRoutes(read, parsed, spec, keys);
-      contents = nginx.contents({
+      made = nginx.contents({
         host,
         share: share.nginx,
         paths: kept,
         fallback: spec.defaultBackend !== null && share.fallbackLost === null,
       });
     } else {
-      contents = kept.map((place) => pathContent(spec, place, backends));
+      const contents = kept.map((place) => pathContent(spec, place, backends));
       if (fallback !== null && share.fallbackLost === null) contents.push(fallback);
+      made = { contents, plain: contents };
     }
-    served += contents.length;
+    served += made.contents.length;
     for (const winner of [...Object.values(share.lost), share.fallbackLost]) if (winner !== null) winners.add(winner);
-    const content: RuleContent = { hosts: namesOf(host, share), ipFilter: null, paths: contents };
-    rules.push(emit('rule', ruleName(ingress, host), content, [source]));
-    if (share.redirect) {
-      const { publicHttps: port } = read.get(ingressOptions, '');
-      const redirected = contents.map((path): PathContent => ({ ...path, redirect: { status: 308, port } }));
-      rules.push(emit('rule', redirectName(ingress, host), { ...content, paths: redirected }, [source]));
-    }
+    rules.push(...ruleUnits(read, parsed, { host, share, ...made }));
     diagnostics.push(...conflicts(parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
   }
   if (served === 0 && winners.size > 0) diagnostics.push(allTaken(parsed, [...winners]));
@@ -118,6 +114,24 @@ function compileIngress(
     units: [...rules, ...closedOwners(read, parsed), ...backends.units],
     diagnostics: withoutFailedKeys(spec.nginx, diagnostics),
   };
+}
+
+/** The rule of a host, and its variant that redirects to https. */
+function ruleUnits(
+  read: Reader,
+  { source }: Parsed<'Ingress'>,
+  { host, share, contents, plain }: RulePaths & { readonly host: string; readonly share: HostMember },
+): CompiledUnit[] {
+  const hosts = namesOf(host, share);
+  const unitOf = (name: string, adapt: (path: PathContent) => PathContent): CompiledUnit => {
+    const content: RuleContent = { hosts, ipFilter: null, paths: contents.map(adapt) };
+    const unit = emit('rule', name, content, [source]);
+    return plain === contents ? unit : withSubstitute(unit, { ...content, paths: plain.map(adapt) });
+  };
+  const rule = unitOf(ruleName(share.ingress, host), (path) => path);
+  if (!share.redirect) return [rule];
+  const { publicHttps: port } = read.get(ingressOptions, '');
+  return [rule, unitOf(redirectName(share.ingress, host), (path) => ({ ...path, redirect: { status: 308, port } }))];
 }
 
 /** The Ingress is still sent to proxies, and takes over as soon as the others change. */

@@ -5,6 +5,7 @@ import type { Route } from '#operator/nginx/route.ts';
 import { reroutes } from '#operator/nginx/snippets/model.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import type { IngressPath } from '#operator/resources/ingress.ts';
+import { needsAnnotations } from './nginx-substitutes.ts';
 
 export interface ClaimedSetting {
   readonly key: string;
@@ -15,6 +16,7 @@ export interface ClaimedSetting {
 
 export interface NginxClaim {
   readonly regexp: boolean;
+  readonly needsAnnotations: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
   readonly reroutes: boolean;
   readonly aliases: readonly string[];
@@ -22,13 +24,15 @@ export interface NginxClaim {
 }
 
 export function nginxClaim(
-  { route, stated }: Translation,
+  translation: Translation,
   host: string,
   paths: readonly { readonly path: IngressPath }[],
 ): NginxClaim {
+  const { route, stated } = translation;
   const www = wwwCounterpart(route, host);
   return {
     regexp: paths.some(({ path }) => isRegexp(route, path)),
+    needsAnnotations: needsAnnotations(translation),
     reroutes: reroutes(route.snippets),
     aliases: www === null ? route.aliases : [...route.aliases, www],
     settings: route.hostSettings.map(({ keys, protects }) => ({

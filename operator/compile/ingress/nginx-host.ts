@@ -20,6 +20,8 @@ interface ForeignSetting {
 
 export interface NginxShare {
   readonly regexp: boolean;
+  /** The host has both protected and open Ingresses, so only normalized paths keep `//admin` from the open ones. */
+  readonly partlyProtected: boolean;
   /** This Ingress states TLS settings for the host. */
   readonly tls: boolean;
   readonly aliases: readonly string[];
@@ -44,6 +46,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
   );
   if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
   const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
+  const partlyProtected = new Set(claims.map(({ nginx }) => nginx?.needsAnnotations === true)).size > 1;
   const aliases = aliasesOf(read, host, claims);
   const settings = claims.flatMap(({ ingress, nginx }, age) =>
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: ingress, age })),
@@ -56,6 +59,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     });
     return {
       regexp,
+      partlyProtected,
       tls: claim.nginx?.settings.some(({ key }) => hostTlsKeys.has(key)) === true,
       aliases,
       otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],

@@ -3,7 +3,7 @@
 
 import type { PathContent } from '#proxy/contract/units.ts';
 import { anchoredLiteral, quoteRegexp } from '#proxy/primitives/regexp.ts';
-import type { Route } from '#operator/nginx/route.ts';
+import { restricts } from '#operator/nginx/route.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import { quoted, regexpProblem } from '#operator/nginx/values.ts';
 import type { IngressPath } from '#operator/resources/ingress.ts';
@@ -65,9 +65,4 @@ export function certainStart(pattern: string): string {
     depth += Number(piece === '(') - Number(piece === ')');
   }
   return anchoredLiteral(`^${pattern.slice(0, longestLiteral).replace(/\(.*/s, '')}`) || '/';
-}
-
-function restricts({ entrance, limits, addressRules, authentication, serverSteps, steps }: Readonly<Route>): boolean {
-  if (entrance.length + limits.length + addressRules.length + authentication.length > 0) return true;
-  return [...serverSteps, ...steps].some((step) => step.do.some(({ respond }) => (respond?.status ?? 0) >= 400));
 }

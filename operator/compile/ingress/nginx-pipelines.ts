@@ -15,9 +15,11 @@ import { digest, type Source } from '../emit.ts';
 import type { Reader } from '../graph.ts';
 import { find } from '../inputs.ts';
 import { anyService, compilePipeline } from '../pipelines.ts';
+import { serviceNamed, spokenOf } from '../references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { backendTarget, type Target, withSettings } from './backends.ts';
 import { snippetTarget } from './nginx-snippets.ts';
+import { withPlainBackend } from './nginx-substitutes.ts';
 
 export interface Canary {
   readonly source: Source;
@@ -34,6 +36,8 @@ export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www' | 'loca
   readonly host: string;
   readonly path: string;
   readonly canary?: Canary | undefined;
+  /** Older proxies may serve the backend without the annotations. */
+  readonly mayBePlain: boolean;
 }
 
 export class NginxPipelines {
@@ -117,12 +121,20 @@ export class NginxPipelines {
       services: Object.fromEntries(targets.map(([filter, target]) => [filter, target.service])),
       path: '',
     });
-    this.units.push(...units);
+    this.units.push(
+      ...(wanted.mayBePlain ? units.map((unit) => withPlainBackend(unit, this.portHasTls(wanted))) : units),
+    );
     const told = diagnostics.filter(({ code }) => code !== 'TlsNotVerified');
     this.report(
       told.map((one) => ({ ...one, path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations' })),
     );
     return sound ? `pipeline/${key}` : null;
+  }
+
+  private portHasTls({ backend, at }: Wanted): boolean {
+    if (backend?.kind !== 'service') return false;
+    const named = serviceNamed(this.read, backend, { object: this.source.origin, path: at });
+    return 'found' in named && spokenOf(named.found.port).scheme === 'https';
   }
 
   private targetsOf({ backend, at, canary, route }: Wanted): Targets {

@@ -19,6 +19,7 @@ import { lookupFor } from './nginx-objects.ts';
 import { lastMatch, type PathReading, plainMatch, readPath } from './nginx-paths.ts';
 import { type Canary, NginxPipelines, type Wanted } from './nginx-pipelines.ts';
 import { mayLeaveRoute, pathLocations } from './nginx-snippets.ts';
+import { needsAnnotations } from './nginx-substitutes.ts';
 import { ingressOptions } from './options.ts';
 import { ingressOrigin } from './order.ts';
 
@@ -28,6 +29,12 @@ interface HostShare {
   readonly paths: readonly HostPath[];
   /** The Ingress has the default backend of the host. */
   readonly fallback: boolean;
+}
+
+export interface RulePaths {
+  readonly contents: PathContent[];
+  /** For older proxies (nginx-substitutes.ts). */
+  readonly plain: PathContent[];
 }
 
 export class NginxRoutes {
@@ -46,7 +53,7 @@ export class NginxRoutes {
     this.pipelines = new NginxPipelines(read, { source: ingress.source, spec }, keys);
   }
 
-  contents({ host, share, paths, fallback }: HostShare): PathContent[] {
+  contents({ host, share, paths, fallback }: HostShare): RulePaths {
     const { spec } = this;
     const ignored = ignoredAnnotations(this.ingress.object?.annotations ?? {});
     const unreached = share.unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
@@ -56,9 +63,11 @@ export class NginxRoutes {
     const closed = spec.closed || translation.closed || unreached.some((one) => one.closes);
     const from = wwwCounterpart(route, host);
     const www = from !== null && share.aliases.includes(from) ? { from, to: host } : undefined;
-    const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host'>): PathContent => ({
+    const mayBePlain = !needsAnnotations(translation);
+    const plain: PathContent[] = [];
+    const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host' | 'mayBePlain'>): PathContent => ({
       ...openPath,
-      pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www, host }),
+      pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www, host, mayBePlain }),
       clientMaxBodySize: route.maxBodySize,
     });
     const { rewriteTarget } = spec.settings;
@@ -70,6 +79,7 @@ export class NginxRoutes {
         : readPath(path, translation, share.regexp);
       if (problem !== undefined) {
         this.diagnostics.push(diagnostic('ExpressionNotSupported', this.ingress.source.origin, `${at}.path`, problem));
+        plain.push({ ...openPath, pipeline: null, ...plainMatch(path) });
         return matches.map((match) => ({ ...openPath, pipeline: null, ...match }));
       }
       const canary = this.canaryOf(share.canaries[key], host, key);
@@ -82,20 +92,23 @@ export class NginxRoutes {
         path: path.path,
         canary,
       });
+      plain.push({ ...content, ...plainMatch(path), rewriteTarget });
       return matches.map((match) => ({ ...content, ...match, rewriteTarget }));
     });
     if (mayLeaveRoute(route, { share, paths })) this.report([rerouteFinding(host)]);
     if (fallback) {
       const root = { backend: spec.defaultBackend, path: '/' };
       const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
-      return [...contents, contentOf({ ...root, at: 'spec.defaultBackend', locations })];
+      const content = contentOf({ ...root, at: 'spec.defaultBackend', locations });
+      contents.push(content);
+      plain.push(content);
+    } else if (
+      (answersAll(translation) || www !== undefined) &&
+      !contents.some(({ pathPrefix }) => pathPrefix === '/')
+    ) {
+      contents.push({ ...contentOf({ backend: null, at: 'spec', path: '/' }), ...lastMatch });
     }
-    const answersAll =
-      route.serverSteps.length + route.clientSteps.length > 0 ||
-      route.snippets?.servesHost === true ||
-      www !== undefined;
-    if (!answersAll || contents.some(({ pathPrefix }) => pathPrefix === '/')) return contents;
-    return [...contents, { ...contentOf({ backend: null, at: 'spec', path: '/' }), ...lastMatch }];
+    return { contents, plain: mayBePlain ? plain : plain.map((path) => ({ ...path, pipeline: null })) };
   }
 
   private translationFor(share: NginxShare, ignored: ReadonlySet<string>): Translation {
@@ -137,6 +150,11 @@ export class NginxRoutes {
   private report(findings: readonly Finding[]): void {
     if (findings.length > 0) this.diagnostics.push(...toDiagnostics(this.ingress.source.origin, findings));
   }
+}
+
+/** The route also handles requests for the host that no path matches. */
+function answersAll({ route }: Translation): boolean {
+  return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
 }
 
 function isNotable({ verdict }: Verdict): boolean {

@@ -1,0 +1,40 @@
+// What proxies before protocol 1.12 get for an Ingress with annotations of ingress-nginx. They cannot apply these and would
+// reject the whole host, and every rollback starts such proxies while this operator still runs. So they serve the Ingress as
+// their own release does: as a plain one, or with 503 if it restricts access.
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { catalogue } from '#operator/nginx/catalogue.ts';
+import { restricts } from '#operator/nginx/route.ts';
+import type { Translation } from '#operator/nginx/translate.ts';
+import type { CompiledUnit } from '../result.ts';
+
+/** Whether the paths must not be served without their annotations. The class nginx has settings beyond these. */
+export function needsAnnotations({ route, closed, verdicts, isNginxClass }: Translation): boolean {
+  if (closed || isNginxClass || route.snippets !== null || restricts(route)) return true;
+  return verdicts.some(({ key, verdict }) => verdict !== 'meaningless' && catalogue.keys.get(key)?.protects === true);
+}
+
+export function withSubstitute(made: CompiledUnit, substitute: CompiledUnit['unit']['content']): CompiledUnit {
+  return sameValue(made.unit.content, substitute) ? made : { ...made, substitute };
+}
+
+export function withPlainOwner(made: CompiledUnit): CompiledUnit {
+  if (made.unit.kind !== 'owner') return made;
+  const { normalizesPaths: _paths, tls: _tls, ...plain } = made.unit.content;
+  return withSubstitute(made, plain);
+}
+
+const plainFlow = [{ filter: 'proxy', alias: '', namespace: 'DEFAULT', jumpIf: {} }];
+
+/** For a pipeline or one of its upstreams. `portHasTls`: the port of the Service asks for TLS by itself. */
+export function withPlainBackend(made: CompiledUnit, portHasTls: boolean): CompiledUnit {
+  const { unit } = made;
+  if (unit.kind === 'upstream') {
+    const { endpointScheme, ...plain } = unit.content;
+    // Requests that are meant to be encrypted are never sent in cleartext.
+    return endpointScheme === 'http' || portHasTls ? withSubstitute(made, plain) : made;
+  }
+  if (unit.kind !== 'pipeline' || unit.content.filters.length === 1) return made;
+  const filters = unit.content.filters.filter(({ name }) => name === 'proxy');
+  return filters.length === 0 ? made : withSubstitute(made, { ...unit.content, filters, flow: plainFlow });
+}
