@@ -16,6 +16,7 @@ import { easegressKind, isServerConfiguration } from '#operator/resources/easegr
 import { httpServerOf } from '#operator/resources/grpc-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { withoutZeroValues } from '#operator/resources/zero-values.ts';
 
 export interface DocumentFinding {
   readonly code: DiagnosticCode;
@@ -149,7 +150,8 @@ function readEasegress(kind: ResourceKind, value: Mapping, location: string): Do
   }
   const named = readName(kind, value, 'name');
   if ('code' in named) return { objects: [], findings: [named] };
-  const body = Object.fromEntries(Object.entries(value).filter(([field]) => !easegressFields.has(field)));
+  const fields = Object.fromEntries(Object.entries(value).filter(([field]) => !easegressFields.has(field)));
+  const body = withoutZeroValues(kind.schema, fields);
   return { objects: [makeObject(kind, named, value, { body, location, imported: true })], findings: [] };
 }
 
