@@ -6,7 +6,8 @@ import { decodeText } from '#operator/sources/text.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import type { Terminal } from '../terminal.ts';
 import type { IngressPaths } from './ingress-paths.ts';
-import { type LoggedRequest, readRequestLine } from './request-lines.ts';
+import type { LoggedRequest } from './request-lines.ts';
+import { readRequestList } from './request-list.ts';
 import type { Probe } from './send.ts';
 
 interface Selection {
@@ -71,10 +72,10 @@ async function readRequests(file: string, { stdin }: Terminal, notes: string[]):
   );
   const bytes = whole.subarray(0, longestLog);
   const decoded = decodeText(bytes);
-  const all = ('text' in decoded ? decoded.text : bytes.toString()).split('\n').map((line) => line.trim());
+  const all = ('text' in decoded ? decoded.text : bytes.toString()).split(/\r\n?|\n/);
   if (whole.length > longestLog) {
     all.pop();
     notes.push(`only the first ${longestLog / 1024 / 1024} MiB of --requests were read`);
   }
-  return all.filter((line) => line !== '' && !line.startsWith('#')).map(readRequestLine);
+  return readRequestList(all, notes);
 }

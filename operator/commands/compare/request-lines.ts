@@ -1,5 +1,7 @@
 // Reads one request from a line of a list or of an access log: that of ingress-nginx or ours, as text or JSON.
 
+import { domainToASCII } from 'node:url';
+
 export interface LoggedRequest {
   readonly method: string;
   readonly target: string;
@@ -11,10 +13,10 @@ export interface LoggedRequest {
 
 type Parts = Readonly<Partial<Record<keyof LoggedRequest, string | undefined>>>;
 
-const longestLine = 32_768;
+export const longestLine = 32_768;
 const formats = [
   // A list: `[METHOD] [https://]host/path`.
-  /^(?:(?<method>[A-Z]+)\s+)?(?:https?:\/\/)?(?<host>\w[\w.:-]*)?(?<target>\/\S*)?$/,
+  /^(?:(?<method>[A-Z]+|[Gg]et|[Hh]ead)\s+)?(?:(?:[Hh]ttps?|HTTPS?):\/\/)?(?<host>[\p{L}\w][\p{L}\p{M}\w.-]*(?::\d+)?)?(?<target>[/?#]\S*)?$/u,
   // Our text format.
   / (?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+ \d+\] \[[^\]]*\] \[(?<host>[^\s"]*) "/,
   // The combined format, and the fields that ingress-nginx appends.
@@ -24,17 +26,23 @@ const formats = [
 /** Null for other lines, such as those of the controller itself. */
 export function readRequestLine(line: string): LoggedRequest | null {
   if (line === '' || line.length > longestLine) return null;
-  const parts: Parts | undefined = fromJson(line) ?? formats.map((format) => format.exec(line)?.groups).find(Boolean);
+  const parts = partsOf(line);
   if (parts === undefined) return null;
-  const { method = 'GET', target = '/', host = '', upstream = '' } = parts;
+  const method = (parts.method ?? 'GET').toUpperCase();
+  const target = (parts.target ?? '/').replace(/^(?=[?#])/, '/');
+  const host = (parts.host ?? '').replace(/^[^:]*[^ -~][^:]*/, (name) => domainToASCII(name) || name);
   if (!/^[A-Z]+$/.test(method) || !target.startsWith('/') || !/^[\w.:[\]-]*$/.test(host)) return null;
   // Logs write other bytes as `\xC3`.
   return {
     method,
     target: target.replaceAll(/\\x([\da-f]{2})/gi, '%$1').replace(/#.*/, ''),
     host: host.toLowerCase(),
-    upstream,
+    upstream: parts.upstream ?? '',
   };
+}
+
+function partsOf(line: string): Parts | undefined {
+  return fromJson(line) ?? formats.map((format) => format.exec(line)?.groups).find(Boolean);
 }
 
 function fromJson(line: string): Parts | undefined {
@@ -54,7 +62,11 @@ function fromJson(line: string): Parts | undefined {
   const [verb, whole] = first('request')?.split(' ') ?? [];
   const method = first('http.request.method', 'request_method', 'method') ?? verb;
   const path = whole ?? first('request_uri', 'url.path', 'path', 'uri');
-  if (path === undefined || method === undefined) return undefined;
+  if (path === undefined || method === undefined) {
+    // Docker and log collectors wrap the original line. A single word in there is a message, not a host.
+    const wrapped = first('log', 'message', 'textPayload', 'line')?.trim() ?? '';
+    return /HTTP\/|\}$/.test(wrapped) ? partsOf(wrapped) : undefined;
+  }
   const query = first('url.query', 'request_query', 'args', 'query_string');
   return {
     method,
