@@ -12,6 +12,8 @@ import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
 
 export const ingressPrefix = 'easegress.ingress.kubernetes.io/';
 export const legacyClassAnnotation = 'kubernetes.io/ingress.class';
+/** GKE and Contour serve no plain HTTP if it is `false`. */
+const allowHttp = 'kubernetes.io/ingress.allow-http';
 
 export interface IngressSettings {
   /** `` means that paths are not changed. */
@@ -43,7 +45,11 @@ export function readableAnnotations(annotations: Readonly<Record<string, string>
   return Object.fromEntries(
     Object.entries(annotations).filter(
       ([name]) =>
-        name === legacyClassAnnotation || name.startsWith(ingressPrefix) || isForeign(name) || issuers.has(name),
+        name === legacyClassAnnotation ||
+        name === allowHttp ||
+        name.startsWith(ingressPrefix) ||
+        isForeign(name) ||
+        issuers.has(name),
     ),
   );
 }
@@ -111,7 +117,18 @@ export function readIngressAnnotations(
   // Other annotations of a canary do not matter, because it is not served.
   const foreign = canary === null ? foreignFinding(annotations, nginx) : canaryFinding(canary);
   if (foreign !== null) findings.push(foreign);
+  findings.push(...allowHttpFindings(annotations, nginx));
   return { settings, closed: closed || foreign?.code === 'ForeignProtection', canary: canary !== null, findings };
+}
+
+function allowHttpFindings(annotations: Readonly<Record<string, string>>, nginx: Translation | null): Finding[] {
+  if (!/^(false|f|0)$/i.test(annotations[allowHttp] ?? '') || ignoredAnnotations(annotations).has(allowHttp)) return [];
+  const path = at(allowHttp);
+  if (nginx?.isNginxClass === true)
+    return [{ code: 'AnnotationWithoutMeaning', path, message: 'has no effect, as in ingress-nginx' }];
+  if (annotations[`${ingressPrefix}ignore-foreign`] === 'true') return [];
+  const message = `has no effect, so plain HTTP is not refused; to redirect it to HTTPS, list all hosts in \`spec.tls\` and keep \`ssl-redirect\` on; then remove the annotation`;
+  return [{ code: 'ForeignAnnotation', path, message }];
 }
 
 /** Also reported with `ignore-foreign`, which must not turn a canary into a normal Ingress. */

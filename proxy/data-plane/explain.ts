@@ -96,6 +96,8 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   const table = new HostTable<PipelineContent>();
   for (const router of routers) table.set(router);
   const asked = { units, routers, listener, head, ip: question.ip, scheme: question.scheme };
+  const passed = question.scheme === 'https' ? passedThrough(units, table.choose(head.authority)) : null;
+  if (passed !== null) return { ...passed, listener };
   const refused = refusedAlways(question);
   if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
   const match = new RouteMatch<PipelineContent>();
@@ -112,6 +114,17 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   // No encoding of a challenge path reaches the rules of an HTTPServer.
   if (isAcmeChallenge(match.text) && owner.content.semantics !== 'longest') refusal = 'RouteUnavailable';
   return explained({ ...asked, owner, match, refusal });
+}
+
+/** The gateway sees no requests on such connections. The status is the one that the access log would record. */
+function passedThrough(units: Units, owner: Router | null): Explanation | null {
+  const endpoints = owner?.content.tls?.passthrough;
+  if (owner === null || endpoints === undefined) return null;
+  const { shown, usable } = addressesOf(units, endpoints);
+  const answer = usable
+    ? `TLS passthrough to ${endpoints} (${shown.join(', ')}); paths, filters and certificates of the gateway do not apply`
+    : `TLS passthrough to ${endpoints}, which has no ready address, so the connection is closed`;
+  return { ...nothing(answer), status: usable ? null : 503, owner: owner.name, origins: originsOf(units, owner.name) };
 }
 
 /** Methods that all listeners refuse. */
@@ -213,13 +226,24 @@ function upstreamOf(units: Units, name: string): ExplainedUpstream {
   const servers = (content?.servers ?? []).map(
     ({ scheme, host, port, path }) => `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${path}`,
   );
+  const { shown, usable } = addressesOf(units, live);
+  return {
+    name,
+    title: content?.title ?? '',
+    servers: cut(servers),
+    endpoints: live,
+    addresses: shown,
+    usable: usable || servers.length > 0,
+  };
+}
+
+function addressesOf(units: Units, live: string | null): { shown: string[]; usable: boolean } {
   const { addresses = [] } = (live === null ? null : contentOf(units.get(live), 'endpoints')) ?? {};
   const shown = addresses.map(({ ip, port, ready, terminating }) => {
     const state = terminating ? ' (terminating)' : ready ? '' : ' (not ready)';
     return `${ip.includes(':') ? `[${ip}]` : ip}:${port}${state}`;
   });
-  const usable = servers.length > 0 || addresses.some(({ ready, terminating }) => ready || terminating);
-  return { name, title: content?.title ?? '', servers: cut(servers), endpoints: live, addresses: cut(shown), usable };
+  return { shown: cut(shown), usable: addresses.some(({ ready, terminating }) => ready || terminating) };
 }
 
 function cut(lines: string[]): string[] {

@@ -63,7 +63,9 @@ async function inFiles({ files }: CommandArguments, terminal: Terminal): Promise
     if (event.type !== 'upsert' || event.object.kind !== 'ConfigMap') return [];
     return configMap.safeParse({ metadata: event.object, data: event.object.spec['data'] }).data ?? [];
   });
-  const faults = events.flatMap((event) => (event.type === 'diagnostics' ? event.diagnostics : []));
+  const faults = events
+    .flatMap((event) => (event.type === 'diagnostics' ? event.diagnostics : []))
+    .filter(({ object }) => object.kind !== 'Ingress');
   return found.length > 0 ? found : (faults.find(({ severity }) => severity === 'error')?.message ?? []);
 }
 

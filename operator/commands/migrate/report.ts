@@ -32,10 +32,13 @@ function entryLines({ namespace, name, findings, withSnippets }: Assessment): st
   const start = `metadata.annotations["${nginxPrefix}`;
   const details = findings
     .filter(({ severity }) => severity !== 'info')
-    .map(({ path, message }) => `    ${path.startsWith(start) ? path.slice(start.length, -2) : path}: ${message}`);
+    .map(({ path, message }) => {
+      const field = path.startsWith(start) ? path.slice(start.length, -2) : path;
+      return field === '' ? `    ${message}` : `    ${field}: ${message}`;
+    });
   return [
     `  ${namespace}/${name}${withSnippets === undefined ? '' : ` (with snippets on: ${withSnippets})`}`,
-    ...details,
+    ...new Set(details),
   ];
 }
 
