@@ -32,8 +32,8 @@ function meansAbsent(field: z.ZodType, value: unknown): boolean {
   if (protects || secret || !absenceOf(field).optional) return false;
   // A value of another type, such as `timeout: 0`, is a mistake in Go too.
   const bare = unwrap(field);
-  const fits = value === 0 ? bare instanceof z.ZodNumber : bare instanceof z.ZodString || bare instanceof z.ZodEnum;
-  return fits && !field.safeParse(value).success;
+  const type = bare instanceof z.ZodLiteral ? typeof bare.def.values[0] : bare.type === 'enum' ? 'string' : bare.type;
+  return type === typeof value && !field.safeParse(value).success;
 }
 
 function cleaned(schema: z.ZodType, value: unknown): unknown {
