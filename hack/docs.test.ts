@@ -80,6 +80,11 @@ describe('metrics that pages and alerts name', () => {
 });
 
 describe('the shell blocks of a page', () => {
+  it('have a flag if they need a cluster', () => {
+    const blocks = manual.flatMap((page) => shellBlocks(readFileSync(path.join(root, page), 'utf8')));
+    expect(blocks.filter(({ flags, text }) => flags.length === 0 && /^(kubectl|helm) /m.test(text))).toEqual([]);
+  });
+
   it('are found with their flags, and other languages are not', () => {
     const text = 'a\n```sh serve\nx\n```\n```yaml\ny\n```\n```sh\nz\n1\n```\n';
     expect(shellBlocks(text)).toEqual([

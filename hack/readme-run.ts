@@ -4,6 +4,7 @@
 //   sh serve    starts a server, which keeps running for the blocks after it
 //   sh stop     is run, then the server gets Ctrl-C (SIGINT) and must exit cleanly
 //   sh cluster  needs a cluster: test/cluster/readme.test.ts runs it
+//   sh example  needs the reader's own objects or addresses, and is not run
 // `--ran TEXT` names a block that the caller has already run. It is skipped, but must exist.
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -55,6 +56,7 @@ async function main(root: string, ran: string | null): Promise<void> {
     throw new Error(`no shell block contains exactly: ${ran}`);
   for (const block of blocks) {
     const title = `${block.page} line ${block.line}`;
+    if (block.flags.includes('example')) continue;
     if (block.flags.includes('cluster')) {
       console.log(`${title}: needs a cluster, skipped here`);
       continue;
