@@ -22,7 +22,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Go's text/template: knows values, and nothing of HTTP or pipelines.
   'proxy/template': { rooms: ['proxy/primitives'] },
   'proxy/template/yaml.ts': { rooms: ['proxy/template'], packages: ['js-yaml'] },
-  // Stored passwords and JSON Web Tokens: whether what somebody shows is right. Neither knows of HTTP.
+  // Verification of stored passwords and JSON Web Tokens. Neither depends on HTTP.
   'proxy/passwords': { rooms: [] },
   'proxy/passwords/password-hash.ts': { rooms: ['proxy/passwords'], packages: ['bcryptjs'] },
   'proxy/jwt': { rooms: [] },
