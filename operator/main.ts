@@ -332,7 +332,7 @@ export async function runOperator(settings: OperatorSettings): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
-  // The signals that make a proxy open its access log anew must not end an operator, which has none.
+  // The signals that make a proxy reopen its access log must not end an operator, which has none.
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));
   const { signal } = shutdown;
   try {

@@ -12,9 +12,9 @@ import { asChanges, type Input } from './read-input.ts';
 
 export interface Judgement {
   readonly units: ReadonlyMap<string, CompiledUnit>;
-  /** Of kinds that have a status, by object key. */
+  /** Statuses by object key, for the kinds that have one. */
   readonly statuses: ReadonlyMap<string, ObjectStatus>;
-  /** Of what was asked about, by object. */
+  /** Findings for the requested objects, by object. */
   readonly findings: readonly PlacedFinding[];
 }
 

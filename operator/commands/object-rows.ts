@@ -13,7 +13,7 @@ import type { Input } from './read-input.ts';
 
 export interface ObjectRow extends ObjectKey {
   readonly conditions: readonly ConditionRow[];
-  /** Of an Ingress, as published. */
+  /** An Ingress's published addresses. */
   readonly addresses: readonly string[];
   /** Errors and warnings that the conditions do not name. */
   readonly findings: readonly Pick<PlacedFinding, 'severity' | 'code' | 'path' | 'message'>[];

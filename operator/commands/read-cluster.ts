@@ -43,7 +43,7 @@ interface Reach {
   readonly nginx?: NginxOptions | undefined;
 }
 
-/** `named`: the namespaces that somebody typed, which then have to be there. */
+/** `named`: the namespaces that the user typed, which must exist. */
 export async function readCluster(
   client: ApiClient,
   { namespace: namespaces, configMaps, nginx }: Reach,

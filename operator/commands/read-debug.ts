@@ -1,5 +1,5 @@
-// The debug pages of operators, which are on loopback only: of this machine, of the Pod that the command is run in
-// (`kubectl exec`), or forwarded (`kubectl port-forward`). What they say is checked as anybody's would be.
+// Reads operators' debug pages, which listen on loopback only: on this machine, in the command's Pod (`kubectl exec`),
+// or forwarded (`kubectl port-forward`). Their content is validated as untrusted input.
 
 import { z } from 'zod';
 import { statesPage, type StatesPage } from '#proxy/contract/live-state.ts';

@@ -24,7 +24,7 @@ import type { Terminal } from './terminal.ts';
 export interface Input {
   /** Ordered by key. */
   readonly objects: readonly RawObject[];
-  /** Of the objects. */
+  /** The keys of `objects`. */
   readonly keys: readonly string[];
   /** Keys of the objects that were asked about. */
   readonly judged: ReadonlySet<string>;

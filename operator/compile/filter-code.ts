@@ -12,7 +12,7 @@ import type { Place } from './references.ts';
 /** The only namespace of a cluster whose ConfigMaps may contain modules; `` = none. Key: ``. */
 export const moduleNamespace: InputKind<string> = { name: 'module-namespace', level: 0, absent: '' };
 
-/** Null if it is allowed. Whoever writes to a folder of manifests is trusted with code. */
+/** Null if it is allowed. Write access to a folder of manifests implies permission to run code. */
 export function moduleRefusal(
   read: Reader,
   { configMapKeyRef }: ValueSource,

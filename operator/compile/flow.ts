@@ -32,7 +32,7 @@ export function compileFlow(
   return { flow: flow.map(contentOf), diagnostics: check.found };
 }
 
-/** What is unknown to older proxies is stated only where it is used. */
+/** Fields that older proxies do not know are set only where they are used. */
 function contentOf({ parallel, ...node }: FlowNode): FlowContent[number] {
   if (parallel === undefined) return plainNode(node);
   const branches = parallel.branches.map((branch) => branch.map(plainNode));

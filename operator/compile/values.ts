@@ -21,7 +21,7 @@ interface FoundValue {
   readonly base64: string;
   /** Of its unit, should it get one. */
   readonly cell: string;
-  /** Of a file: its absolute path. */
+  /** For a file, its absolute path. */
   readonly file?: string;
 }
 

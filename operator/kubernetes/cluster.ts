@@ -22,7 +22,7 @@ export interface Cluster {
   readonly headers?: Readonly<Record<string, string | string[]>>;
   /** URL of the HTTP proxy that leads to the server; `` = none. */
   readonly proxy?: string;
-  /** Of the context or of the Pod; `default` when nothing names one. */
+  /** The namespace of the context or the Pod; `default` if neither has one. */
   readonly namespace: string;
   /** The current credentials. Files and plugins may return different ones later. */
   access(): Promise<Access>;

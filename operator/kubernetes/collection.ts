@@ -2,7 +2,7 @@
 
 import type { ResourceKind } from '#operator/resources/kind.ts';
 
-/** Of all objects, or with `namespace` those in it. */
+/** The path of all objects of a kind, or of those in `namespace`. */
 export function collectionPath({ group, version, plural }: ResourceKind, namespace = ''): string {
   const root = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
   return namespace === '' ? `${root}/${plural}` : `${root}/namespaces/${encodeURIComponent(namespace)}/${plural}`;

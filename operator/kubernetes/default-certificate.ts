@@ -70,7 +70,7 @@ class CertificateKeeper implements DefaultCertificate {
     const { clock, log, signal } = this.options;
     const late = Promise.withResolvers<void>();
     const cancel = clock.timer(certificateTimes.patience, late.resolve);
-    // The object stays watched even if the wait times out, which is logged there.
+    // The object stays watched even if the wait times out, which is logged below.
     void this.object.open().then(() => this.look());
     try {
       await Promise.race([this.object.until(() => this.known !== null, signal), late.promise]);

@@ -22,7 +22,7 @@ export interface ElectionOptions {
   readonly place: LeasePlace;
   /** The unique identity of this process. */
   readonly identity: string;
-  /** Of this process; `` = not known. */
+  /** This process's Pod; `` = unknown. */
   readonly pod?: string;
   /** Whether the Pod of a holder has ended, so that nobody renews the Lease any more. */
   readonly hasEnded?: (pod: string, holder: string, signal: AbortSignal) => Promise<boolean>;

@@ -12,7 +12,7 @@ export interface ExecPlugin {
   readonly installHint: string;
   /** Whether it may, or has to, ask the person at the terminal. */
   readonly interactive: 'never' | 'may' | 'always';
-  /** What it is told of the cluster; null = nothing. */
+  /** The cluster information passed to the plugin; null = none. */
   readonly cluster: (() => Promise<Readonly<Record<string, unknown>>>) | null;
 }
 
@@ -59,7 +59,7 @@ async function run(plugin: ExecPlugin): Promise<string> {
   const child = spawn(plugin.command, plugin.args, {
     env,
     stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'pipe'],
-    // Whoever is at a terminal may have to log in first.
+    // An interactive user may have to log in first.
     ...(interactive ? {} : { timeout: limitMs }),
   });
   // What it has to say to a person, such as where to log in.

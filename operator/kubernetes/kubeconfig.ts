@@ -20,7 +20,7 @@ interface Config {
 }
 
 export interface KubeconfigChoice {
-  /** What named the file, for whoever has to correct that. */
+  /** Where the file name came from, for error messages. */
   readonly whence?: string;
   /** `` = the current one. */
   readonly context?: string;
@@ -160,7 +160,7 @@ function loginOf(user: Mapping): Record<string, string> {
   return { authorization: `Basic ${Buffer.from(`${name}:${textOf(user['password'])}`).toString('base64')}` };
 }
 
-/** Without these fields the requests would be those of somebody else, mostly of somebody with more rights. */
+/** Without these fields, requests would run as another user, usually a more privileged one. */
 function impersonation(user: Mapping): Record<string, string | string[]> {
   const fields: Record<string, string | string[]> = {};
   const set = (name: string, value: string | readonly string[]): void => {
@@ -212,7 +212,7 @@ function pluginOf(user: Mapping, clusterOf: () => Promise<Mapping>): ExecPlugin 
   };
 }
 
-/** What a plugin is told of the cluster, in the words of client.authentication.k8s.io. */
+/** The cluster information for a plugin, in the format of client.authentication.k8s.io. */
 async function clusterInfo(cluster: Mapping, server: string): Promise<Mapping> {
   const ca = await contents(cluster, 'certificate-authority');
   const extensions = Array.isArray(cluster['extensions']) ? cluster['extensions'].filter(isMapping) : [];

@@ -20,7 +20,7 @@ import type { ApiObject, Page, WatchLine } from './watch-lines.ts';
 
 export interface ListWatchOptions<T> {
   readonly client: ApiClient;
-  /** Of the collection, such as `/apis/discovery.k8s.io/v1/endpointslices`. */
+  /** The collection's path, such as `/apis/discovery.k8s.io/v1/endpointslices`. */
   readonly path: string;
   /** Metadata alone is listed and watched (PartialObjectMetadata). */
   readonly metadataOnly: boolean;

@@ -13,7 +13,7 @@ export interface OwnObjectOptions {
   readonly kind: 'Secret' | 'ConfigMap';
   readonly namespace: string;
   readonly name: string;
-  /** Of a Secret. */
+  /** The type of a Secret. */
   readonly type?: string;
   readonly clock: Clock;
   readonly random: () => number;

@@ -5,7 +5,7 @@ import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ApiObject } from './watch-lines.ts';
 
-/** Of the field managers under which the product applies status: one for each class. */
+/** Prefix of the field managers that apply status, one per class. */
 export const managerPrefix = 'easegress/';
 
 type Mapping = Readonly<Record<string, unknown>>;

@@ -2,8 +2,8 @@
 //
 //   proxies ─▶ their replica ─▶ leader ─▶ every replica ─▶ proxies          every five seconds, or several times a second
 //
-// Lossy: whatever is not sent now is sent anew the next time. A new leader waits until the others had time to report, and
-// as long as there is no leader, proxies keep the last result.
+// Lossy: anything not sent now is sent the next time. A new leader waits until the others have had time to report.
+// While there is no leader, proxies keep the last result.
 
 import {
   fastIntervalMs,

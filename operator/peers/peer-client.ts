@@ -1,5 +1,5 @@
-// Reports to whoever holds the Lease: one stream to the address in its identity, made anew when it ends or another
-// holds it. While this replica leads, or nobody does, it reports to none.
+// Reports to the Lease holder over one stream to the address in its identity. Reconnects when the stream ends or the
+// holder changes. Nothing is reported while this replica leads or there is no leader.
 //
 //   holder ─▶ connect ─▶ 200 ─▶ hello ─▶ what the report owes … ─▶ loss ─▶ wait (up to 5 s) ─▶ connect
 
@@ -21,7 +21,7 @@ import {
 import type { FleetReport } from './report.ts';
 
 export interface PeerClientOptions {
-  /** Of this process. */
+  /** This process's identity. */
   readonly identity: string;
   readonly build: string;
   readonly report: FleetReport;

@@ -7,7 +7,7 @@ import type { Peers } from './peers.ts';
 
 export interface PeerCounts extends Pick<Peers, 'remote' | 'client'> {
   readonly election: Election;
-  /** Of the whole fleet, as far as this replica knows. */
+  /** The acks of the whole fleet, as far as this replica knows. */
   readonly acks: () => AckState;
 }
 

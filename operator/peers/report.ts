@@ -142,7 +142,7 @@ class Behind {
     return names;
   }
 
-  /** Of the filled ones those that no session lacks. */
+  /** The filled endpoints that every session has. */
   everywhere(): string[] {
     return [...this.filled].filter((name) => !this.lacking.has(name));
   }

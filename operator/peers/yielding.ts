@@ -7,7 +7,7 @@ import type { Clock } from '#proxy/process/clock.ts';
 
 export interface YieldOptions {
   readonly election: Pick<Election, 'leading' | 'holder' | 'resign'>;
-  /** Of this replica, as the Lease has it. */
+  /** This replica's identity in the Lease. */
   readonly identity: string;
   /** Nothing is heard about a kind although the API server answers. */
   readonly stalled: () => boolean;

@@ -33,7 +33,7 @@ interface Part extends FleetState {
 }
 
 interface Sender {
-  /** The connection that told it last. */
+  /** The connection that last reported it. */
   connection: object;
   /** By place. */
   readonly parts: Map<string, Part>;
@@ -46,7 +46,7 @@ export interface MergedState extends FleetState {
 }
 
 export class FleetParts {
-  /** Told of each report on a fast topic. */
+  /** Called for each report on a fast topic. */
   onFast: (() => void) | null = null;
   private readonly now: () => number;
   private readonly senders = new Map<string, Sender>();

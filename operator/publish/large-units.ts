@@ -1,6 +1,6 @@
-// Units that no message can hold. The proxy is told of one by the digest of its content, and asks for what it lacks; it
-// gets the content as JSON in pieces. Every replica makes the same text of a unit, so a proxy that was cut off goes on
-// where it was, at whichever replica.
+// Units too large for one message. The operator announces them by content digest, and the proxy requests those it
+// lacks, receiving the JSON in pieces. Every replica serialises a unit identically, so an interrupted transfer can
+// resume at any replica.
 //
 // All proxies ask for a new unit at about the same time: its text is made once and kept for a while, within a bound.
 

@@ -56,7 +56,7 @@ export class Outgoing {
   private changing: Changing | null = null;
   private changeOut: Generator<ToProxy, void, void> | null = null;
   private liveOut: Generator<ToProxy, void, void> | null = null;
-  /** Of a large unit. */
+  /** The remaining pieces of a large unit. */
   private piecesOut: Generator<ToProxy, void, void> | null = null;
   private liveMessage = 0;
   private base = '';

@@ -30,7 +30,7 @@ export class Questions {
     this.kit = kit;
   }
 
-  /** Resolves with JSON that nobody has checked. */
+  /** Resolves with unvalidated JSON. */
   ask(question: string, input: unknown, ms: number): Promise<unknown> {
     const { clock, send, minor } = this.kit;
     if (minor() < fleetSince) return Promise.reject(new Error('this proxy is of an older version; upgrade it'));
@@ -51,7 +51,7 @@ export class Questions {
     return promise;
   }
 
-  /** An answer that comes late is nobody's any more. */
+  /** A late answer is ignored. */
   take({ id, value, error }: Extract<ToOperator, { type: 'answer' }>): void {
     const waiting = this.waiting.get(id);
     if (waiting === undefined) return;

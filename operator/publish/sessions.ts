@@ -53,7 +53,7 @@ export interface SessionRow {
 export interface AnswerRow {
   readonly session: string;
   readonly identity: string;
-  /** JSON that nobody has checked. */
+  /** Unvalidated JSON. */
   readonly value: unknown;
   /** `` = there is an answer. */
   readonly error: string;
@@ -166,7 +166,7 @@ export class Sessions {
     }
   }
 
-  /** Asks all proxies that are connected here. Those that give no answer in time are told with the reason. */
+  /** Asks all proxies connected to this replica. Those that do not answer in time are listed with the reason. */
   async askAll(question: string, input: unknown, ms: number): Promise<AnswerRow[]> {
     return Promise.all(
       this.opened().map(async ({ id, identity, questions }): Promise<AnswerRow> => {

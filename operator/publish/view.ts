@@ -43,7 +43,7 @@ export class View {
   private readonly hanging = new Map<string, string>();
   /** What was true before the running update, for each name that it touched. */
   private readonly touched = new Map<string, Member | undefined>();
-  /** Of live units and of the others: each is hashed once. */
+  /** Separate sums for live and versioned units, so that each unit is hashed once. */
   private readonly sums = { live: new ViewVersion(), versioned: new ViewVersion() };
   private readonly history = new History();
 

@@ -30,8 +30,8 @@ export class Views {
   }
 
   /**
-   * The view of whoever may see these audiences, with the fields that this minor version of the protocol knows. The caller
-   * counts itself in `view.users`.
+   * The view for these audiences, with the fields that this minor protocol version supports. The caller counts itself
+   * in `view.users`.
    */
   of(audiences: readonly string[], minor: number = protocolVersion.minor): View {
     const wanted = [...new Set(audiences)].toSorted();

@@ -15,7 +15,7 @@ const idle = [
 
 export interface GrpcServerReading {
   readonly document: Mapping;
-  /** Stated fields without effect. */
+  /** Fields that are set but have no effect. */
   readonly idle: readonly string[];
 }
 

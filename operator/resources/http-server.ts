@@ -81,7 +81,7 @@ const pathSchema = z
 
 const longestHost = 253;
 export const mostRules = 1000;
-/** Of all rules together. Each host is compared with all others and takes up memory in every proxy. */
+/** The limit for all rules together. Each host is compared with all others and uses memory in every proxy. */
 export const mostHosts = 2000;
 /** Per rule, which is a single unit for proxies. */
 const mostPaths = 2000;

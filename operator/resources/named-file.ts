@@ -1,6 +1,6 @@
-// A file that a filter names, as sources of files tell it: an object of a kind that nobody can write, beside the object
-// that names it. Its `spec` is `{data, path}`, the content in base64 and the absolute path, or `{fault, remedy}`: what is
-// wrong, as the end of a sentence about the file, and what to do.
+// A file that a filter refers to. File sources emit it next to the referring object, as an internal kind that users
+// cannot write. Its `spec` is either `{data, path}`, the base64 content and the absolute path, or `{fault, remedy}`:
+// what is wrong, as the end of a sentence about the file, and what to do.
 
 import type { ObjectKey } from './object.ts';
 

@@ -37,7 +37,7 @@ export function readFields<S extends z.ZodType>(schema: S, value: unknown, optio
   return { value: null, cleaned: inspected.value, findings: [...inspected.findings, ...found] };
 }
 
-/** What is wrong inside a reference is told of the field that has it, once. */
+/** Reports errors inside a reference once, on the field that contains it. */
 function wholeIssues(root: z.ZodType, value: unknown, issues: readonly Issue[]): Issue[] {
   const told = new Set<string>();
   return issues.flatMap((issue): Issue[] => {

@@ -1,5 +1,5 @@
-// What an object in Easegress's own form does here and did not do there. Objects in the form of Kubernetes are not of
-// Easegress, and whoever wrote them expects nothing of it. What is refused or has no effect has findings of its own.
+// Reports where an object in Easegress format behaves differently here. Objects in Kubernetes format are skipped, since
+// their authors do not expect Easegress's behaviour. Rejected and ineffective fields have their own findings.
 
 import { filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { type FieldPath, formatPath, splitPath } from './finding.ts';

@@ -1,9 +1,10 @@
 // Tracks the objects that each file defines, and which file wins when several define the same one. Events come from the
 // changed file's diff, so their cost depends only on that file's size.
 //
-// While a document of a file cannot be read as an object, nothing that the file stated before is taken away: a slip in
-// `kind` must not end traffic. The same holds for an edit that makes an object invalid. Nor is anything while the file may be half written: then all of it stays as it was, until
-// the caller says that the file is settled. What another file states meanwhile, as after `mv`, counts from there at once.
+// While a file has an unreadable document, none of its previous objects are removed: a typo in `kind` must not stop
+// traffic. The same applies to an edit that makes an object invalid. A file that may be half written keeps its whole
+// previous state until the caller marks it as settled. If another file defines an object meanwhile, as after `mv`, that
+// definition applies immediately.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
@@ -72,7 +73,7 @@ export class FileTable {
     return events;
   }
 
-  /** While an edit is refused nothing is taken away either that the file stated before: the version kept may need it. */
+  /** While an edit is rejected, the file's previous objects stay too, because the retained version may need them. */
   private refuse(place: string, before: ReadonlyMap<string, RawObject>, { objects }: FileState): void {
     let refused = false;
     for (const [key, object] of objects) {
@@ -125,7 +126,7 @@ export class FileTable {
     return events;
   }
 
-  /** Whoever comes to state an object takes it over from files that only stated it before. */
+  /** A file that now defines an object takes it over from files that only defined it earlier. */
   private claim(key: string, claim: Set<string>, place: string): void {
     for (const other of claim) {
       const state = this.files.get(other);
@@ -221,7 +222,7 @@ function readState(place: string, text: string, before: FileState | undefined): 
 /** Longer lists of names do not help the reader. */
 const mostNamed = 4;
 
-/** What is served as the file stated it before, while it cannot be read. */
+/** Findings for objects that are served in their previous version while their file is unreadable. */
 function keptFindings(
   place: string,
   before: ReadonlyMap<string, RawObject>,

@@ -182,7 +182,7 @@ class FileSource implements ObjectSource {
 
   /** A mount that went away, or a deployment between two renames, must not take everything down that is served. */
   private lost(reason: string): ObjectEvent[] {
-    // Each is read anew when the folder is back.
+    // Each is read again when the folder is back.
     for (const place of this.unsettled.keys()) this.signatures.delete(place);
     this.unsettled.clear();
     const kept = this.signatures.size > 0 ? '; its previous objects are kept' : '';

@@ -1,9 +1,9 @@
-// Objects from the API server. One list-watch per kind, in all namespaces or in each of those that are named; Secrets and
-// ConfigMaps only those that an object refers to. `synced` is told when every kind was listed once and everything that
-// those objects refer to was asked for: before that a compile would see half a cluster.
+// Reads objects from the API server, with one list-watch per kind, cluster-wide or per configured namespace. Secrets
+// and ConfigMaps are read only if referenced. `synced` is emitted once every kind has been listed and every referenced
+// object requested; an earlier compile would see half a cluster.
 //
-// A kind that may not be read, or is not there, keeps it so unless the kind is optional; one line says which and what to
-// do. After that nothing is ever told as gone because it could not be read.
+// A forbidden or missing kind blocks the initial sync unless it is optional, and one log line names it and the remedy.
+// Afterwards, a read failure never causes an object to be reported as deleted.
 
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { collectionPath, objectPath } from '#operator/kubernetes/collection.ts';
@@ -306,7 +306,7 @@ class ClusterSource implements KubernetesSource {
     return this.options.namespaces.length === 0 || this.options.namespaces.includes(namespace);
   }
 
-  /** What is referred to came, or cannot be had: whoever waited for nothing else goes on. */
+  /** A referenced object arrived or is unavailable. Releases the objects that waited only for it. */
   private released(key: string): void {
     for (const owner of this.referenced.owners(key)) {
       const object = this.held.get(owner);
@@ -320,7 +320,7 @@ class ClusterSource implements KubernetesSource {
 
   private unreadable(key: string, error: unknown): void {
     const { kind, message } = troubleOf(error);
-    // That the API server is away is told once, not for each object.
+    // An API server outage is logged once, not for each object.
     const { state } = this.options.client.reach;
     if (state === 'away' || (kind === 'unreachable' && state === 'doubted')) return;
     const { kind: named, namespace, name } = keyIn(key);
@@ -419,7 +419,7 @@ function of(kind: string, paths: readonly string[]): readonly string[] {
   return paths.map((path) => `${kind}/${path}`);
 }
 
-/** Of `Secret/namespace/name`. */
+/** Parses `Secret/namespace/name`. */
 function keyIn(key: string): ObjectKey {
   const slash = key.indexOf('/');
   return keyOfPath(key.slice(0, slash), key.slice(slash + 1));

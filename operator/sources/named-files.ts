@@ -1,7 +1,7 @@
-// The files that filters name (`valueFrom: {file: …}`), beside the objects of a folder of manifests. Each becomes an
-// object of kind `File` that belongs to the one that names it, told together with it and again when the file changes.
-// Only a folder has such objects: in a cluster a path names nothing. A relative path stays in the folder; an absolute one
-// may be any file that the process can read, as in objects of Easegress (`/etc/apache2/.htpasswd`).
+// Reads the files that filters refer to (`valueFrom: {file: …}`). Each becomes a `File` object owned by the referring
+// object, emitted with it and again when the file changes. This works only with a folder of manifests, not in a
+// cluster. A relative path stays inside the folder. An absolute one may be any file that the process can read, as in
+// Easegress (`/etc/apache2/.htpasswd`).
 //
 //   inner source ──events──▶ new names? read them first ──▶ events with the files
 //   watch of their folders, and a look every 5 s ──▶ what has another size or time ──▶ read
@@ -52,14 +52,14 @@ async function rootOf(place: string): Promise<{ readonly root: string; readonly 
   return { root: isFolder ? real : path.dirname(real), isFolder };
 }
 
-/** Of the manifest that states the object, whose location is `folder/web.yaml:12`. */
+/** The folder of the object's manifest, from a location such as `folder/web.yaml:12`. */
 function folderOf({ location }: RawObject): string {
   return path.dirname(location.replace(/:\d+$/, ''));
 }
 
 interface NamedFile {
   readonly absolute: string;
-  /** Who names it, and how. */
+  /** The objects that refer to the file, and the path that each uses. */
   readonly names: Map<string, { readonly owner: string; readonly file: string }>;
   signature: string;
   size: number;
@@ -68,7 +68,7 @@ interface NamedFile {
   next: { readonly signature: string; readonly at: number } | null;
 }
 
-/** `spec` of what is told (resources/named-file.ts). */
+/** The `spec` of an emitted File object (resources/named-file.ts). */
 type FileValue = { readonly data: string; readonly path: string } | { readonly fault: string; readonly remedy: string };
 
 class NamingSource implements ObjectSource {
@@ -80,7 +80,7 @@ class NamingSource implements ObjectSource {
   private readonly ended = new AbortController();
   private listener: Listener = () => {};
   private root = '';
-  /** Batches are told in order, so one that waits for a file holds the next ones back. */
+  /** Batches are emitted in order, so one that waits for a file holds back the later ones. */
   private waiting = 0;
   private turn: Promise<void> = Promise.resolve();
   private timer: NodeJS.Timeout | null = null;
@@ -230,7 +230,7 @@ class NamingSource implements ObjectSource {
     if (this.files.size > 0) this.lookIn(pollMs);
   }
 
-  /** Whether there is another version, which nobody is writing any more. */
+  /** Whether the file has a new version that is no longer being written. */
   private async isSettled(named: NamedFile): Promise<boolean> {
     const signature = await signatureOf(named.absolute);
     const now = performance.now();

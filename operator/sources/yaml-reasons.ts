@@ -1,8 +1,9 @@
 // What is wrong with a text that is no YAML, and what to write instead. The parser says where it gave up; people look for
 // the slip that they made, which may be one line above.
 //
-// Text from web pages and word processors brings characters that look like a space, a quote or a dash and are letters to
-// YAML. Where they spoil the structure the document is refused; in a value they may be meant, so that is only told.
+// Text pasted from web pages and word processors has characters that look like spaces, quotes or dashes but are
+// ordinary letters to YAML. If they break the structure, the document is rejected. In a value they may be intended, so
+// they are only reported.
 
 export interface Told {
   /** From 1. */
@@ -148,7 +149,7 @@ function reasonOf(reason: string): string {
 }
 
 export interface Pasted {
-  /** A key that nobody can have meant: the document says something else than it shows. */
+  /** A key that cannot be intended, because the document parses differently from how it looks. */
   readonly wrong: Told | null;
   /** A value that may be meant. */
   readonly doubtful: Told | null;
@@ -163,7 +164,7 @@ const wrongKeys: readonly (readonly [form: RegExp, message: string])[] = [
 const quotedValue = new RegExp(`^[${quotes}].*[${quotes}]$`);
 const paddedValue = new RegExp(`^[${spaces}]|[${spaces}]$`);
 
-/** Of a document that can be read. */
+/** Finds such characters in a document that parses. */
 export function pastedInto(values: readonly unknown[], source: string): Pasted {
   if (!fromElsewhere.test(source)) return asPasted;
   const lines = source.split('\n');

@@ -144,7 +144,7 @@ class ObjectStore implements Store {
       this.changed.add(key);
       matters = true;
     }
-    // Nobody says when the last object of such a namespace is gone, so earlier ones are looked at now.
+    // No event signals that such a namespace has become empty, so check the earlier ones now.
     for (const each of this.terminating) if (!inUse.has(each)) this.terminating.delete(each);
     if (terminating) this.terminating.add(name);
     else this.terminating.delete(name);

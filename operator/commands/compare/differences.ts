@@ -6,7 +6,7 @@ import type { Result } from './send.ts';
 export interface Difference {
   /** `status`, `body`, `certificate`, `header NAME`, `cookie NAME` and the like. */
   readonly what: string;
-  /** Null if the answer has no such part. */
+  /** Null if the response has no such part. */
   readonly old: string | null;
   readonly new: string | null;
 }

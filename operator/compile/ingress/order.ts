@@ -14,7 +14,7 @@ export interface Holder {
 
 type Member = [member: string, claim: IngressHostClaim];
 
-/** Of all of them, the class of which is ours, and which may have the host. Key: that of the claims. */
+/** The Ingresses of our class that may use the host. The key is that of the claims. */
 export function* servedMembers(read: Reader, key: string): Generator<Member> {
   const [match = null] = hostMatches(key);
   const isChallenge = challengedHost(key) !== null;

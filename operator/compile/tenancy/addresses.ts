@@ -1,8 +1,7 @@
 // What EndpointSlices and Services tell about addresses in the cluster. Kept with `tenancy: strict` only.
 //
-// Addresses that Kubernetes writes are those of Pods that a Service selects. Whoever may write EndpointSlices himself can
-// state any address, also that of another tenant's Pod, so proxies take those for what they are: addresses that somebody
-// stated (servers.ts).
+// Addresses written by Kubernetes belong to Pods that a Service selects. A user who may write EndpointSlices can enter
+// any address, including another tenant's Pod, so proxies treat those addresses as user-supplied (servers.ts).
 
 import type { Origin } from '#proxy/contract/units.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
@@ -44,7 +43,7 @@ export function serviceUses({ namespace, name, spec }: TypedObject<'Service'>): 
   return addresses.map((key) => ({ kind: addressUses, key, member: `${namespace}/${name}`, value }));
 }
 
-/** Whether somebody stated the addresses of a slice; without a selector Kubernetes leaves all of them to people. */
+/** Whether a user wrote the slice's addresses, which is always so for a Service without a selector. */
 export function writtenBy(read: Reader, service: string, spec: ServiceSpec | undefined): (slice: string) => boolean {
   if (read.get(tenancyInput, '') !== 'strict') return () => false;
   if (spec === undefined || Object.keys(spec.selector).length === 0) return () => true;

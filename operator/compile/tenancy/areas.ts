@@ -14,7 +14,7 @@ import { hostMatches, hostsOfIngress } from '../ingress/claims.ts';
 
 export const otherHosts = '*';
 
-/** Labels of the longest wildcard that is told from the next shorter one, so that a name has few wildcards above it. */
+/** Wildcards are distinguished up to this many labels, which bounds the number of wildcards above a name. */
 const mostLabels = 16;
 
 export interface AreaClaim {
@@ -26,7 +26,7 @@ export interface AreaClaim {
 
 type AreaClaims = InputKind<Group<AreaClaim> | null>;
 
-/** Who states an area, the oldest object first. Key: the area. */
+/** The objects that claim an area, oldest first. Key: the area. */
 export const areaClaims: AreaClaims = { name: 'area-claims', level: 0, absent: null };
 /** Key: the last label with its dot, such as `.com`. Of all areas that end with it. */
 export const domainClaims: AreaClaims = { name: 'domain-claims', level: 0, absent: null };
@@ -99,7 +99,7 @@ function matchesOfServer({ spec }: TypedObject<'HTTPServer'>): (HostMatch | null
   });
 }
 
-/** A host that is stated for challenges of a certificate authority alone is not claimed by that. */
+/** Declaring a host only for a certificate authority's challenges does not claim it. */
 function matchesOfIngress({ spec }: TypedObject<'Ingress'>): (HostMatch | null)[] {
   const claimed = [...hostsOfIngress(spec)].flatMap(([host, { claimed: is }]) => (is ? [host] : []));
   return [...claimed, ...spec.closedHosts.map(({ host }) => host)].map((host) => hostMatches(host)[0] ?? null);

@@ -1,6 +1,6 @@
-// Which namespace has a host, with `tenancy: strict`. Objects claim hosts in order of age, whatever their kind. A claim
-// counts unless an older one of another namespace overlaps with it that counts itself: the same host, a wildcard above it,
-// or, for a wildcard, anything below it. Whoever has a host may let others in by a ReferenceGrant.
+// Decides which namespace holds a host under `tenancy: strict`. Objects of any kind claim hosts in order of age. A
+// claim is valid unless it overlaps an older valid claim from another namespace: the same host, a wildcard above it or,
+// for a wildcard, anything below it. The holder may share a host through a ReferenceGrant.
 //
 // Names are settled one by one. Wildcards of one domain are settled together, since each may depend on names and
 // wildcards below and above it; where there are none, a name costs nothing but its own claims.
@@ -39,7 +39,7 @@ const wildcardsCell: CellKind<Readonly<Record<string, Wildcard>>> = {
     if (wildcards.size === 0) return none;
     const named = new Set<string>();
     for (const [order, { object, area, above: wider }] of read.get(domainClaims, domain)?.entries() ?? []) {
-      // Who comes later takes no wildcard from anybody.
+      // A later claim cannot displace a wildcard.
       if (order > youngest) break;
       const own = wildcards.get(area);
       if (own === undefined && (named.has(area) || !wider.some((each) => wildcards.has(each)))) continue;
@@ -86,7 +86,7 @@ function firstBelow(read: Reader, object: Origin, { below }: OpenWildcard): Orig
   return null;
 }
 
-/** Who has an area. Key: the area. */
+/** The holder of an area. Key: the area. */
 const holderCell: CellKind<Holder | null> = {
   name: 'tenant-holder',
   level: 4,
@@ -111,7 +111,7 @@ export function holderAgainst(read: Reader, claim: Holder, area: string): Origin
   return wildcardAgainst(read, claim, area);
 }
 
-/** For a wildcard that nobody claims yet: who has something below it. */
+/** For an unclaimed wildcard: the holder of a name below it. */
 function nameAgainst(read: Reader, { object, order }: Holder, wildcard: string): Origin | null {
   const domain = domainOf(wildcard) ?? '';
   for (const [claim, { object: other, area, above }] of read.get(domainClaims, domain)?.entries() ?? []) {
@@ -122,7 +122,7 @@ function nameAgainst(read: Reader, { object, order }: Holder, wildcard: string):
   return null;
 }
 
-/** The namespace that has a name, else the nearest wildcard above it; null = nobody has either. */
+/** The namespace that holds a name, or else the nearest wildcard above it; null if neither is held. */
 export function namespaceOfName(read: Reader, name: string): string | null {
   for (const area of [name, ...wildcardsAbove(name).toReversed()]) {
     const holder = read.get(holderCell, area);
@@ -131,7 +131,7 @@ export function namespaceOfName(read: Reader, name: string): string | null {
   return null;
 }
 
-/** Who has an older wildcard above a name. */
+/** The holder of an older wildcard above a name. */
 function wildcardAgainst(read: Reader, { object, order }: Holder, name: string): Origin | null {
   if (name === otherHosts) return null;
   const above = wildcardsAbove(name).flatMap((area) => wildcardOf(read, area) ?? []);

@@ -28,7 +28,7 @@ export function mayHave(read: Reader, { object, createdAt }: Claimant, match: Ho
   return area !== null && holderAgainst(read, { object, order: seniority(object, createdAt) }, area) === null;
 }
 
-/** Whoever answers a challenge gets a certificate for the name, so that is for who has it and not for who shares it. */
+/** Answering a challenge yields a certificate for the name, so only its holder may do so, not those who share it. */
 export function mayAnswerFor(read: Reader, namespace: string, name: string): boolean {
   const holder = namespaceOfName(read, name);
   return holder === null || holder === namespace;
@@ -101,10 +101,10 @@ export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant
   };
 }
 
-/** Of an object that the compiler may not know: the findings about hosts that belong to others. */
+/** Findings about an object's hosts that belong to others. The compiler need not know the object. */
 export function lostHostsOf(read: Reader, { object, source }: Parsed): readonly Diagnostic[] {
   if (object?.kind !== 'HTTPServer' && object?.kind !== 'Ingress') return [];
-  // Whoever is to be created has no age yet, and is the youngest.
+  // An object that is being created has no timestamp yet and counts as the youngest.
   const claimant = { object: source.origin, createdAt: object.createdAt === '' ? '9999' : object.createdAt };
   if (object.kind === 'HTTPServer') return lostHosts(read, object.spec, claimant)?.diagnostics ?? [];
   return object.spec.rules.flatMap(({ host, index, paths }) => {

@@ -74,7 +74,7 @@ function servicesAt(read: Reader, host: string): readonly Origin[] {
   return Array.from(read.get(addressUses, host)?.entries() ?? [], ([, use]) => use);
 }
 
-/** Nobody but Kubernetes says where it leads. */
+/** Whether only Kubernetes controls the Service's endpoints. */
 function isOfPods(read: Reader, { namespace, name }: Origin): boolean {
   const spec = find(read, 'Service', namespace, name)?.object?.spec;
   if (spec === undefined || spec.type === 'ExternalName' || Object.keys(spec.selector).length === 0) return false;

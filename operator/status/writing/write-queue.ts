@@ -268,7 +268,7 @@ export class WriteQueue implements Disposable {
     this.wait(key, entry, refused ? ms : Math.max(ms, backOffMs(entry.failures, random)));
   }
 
-  /** One that was dropped and marked anew meanwhile is another entry. */
+  /** If the key was dropped and marked again meanwhile, it has a different entry. */
   private forget(key: string, entry: Entry): void {
     if (this.entries.get(key) === entry) this.entries.delete(key);
   }
