@@ -42,7 +42,7 @@ export interface ProxyOptions {
   readonly log?: Log;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;
-  /** Registers debug pages of whoever shares the process. */
+  /** Registers the debug pages of other components in the process. */
   readonly pages?: (admin: Admin) => void;
   /** Data threads keep ending. Default: the process ends. */
   readonly fatal?: (error: Error) => void;

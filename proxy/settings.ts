@@ -156,7 +156,7 @@ export function readProxySettings(
 /**
  * The default thread count is one less than the usable CPUs, which Node derives from the container's limit. Without a
  * limit it is the CPU request passed by the chart, because the node is shared and an idle thread takes 45 MB. The
- * minimum is then two, since one thread may be busy.
+ * minimum is then two, if the CPUs allow it, since one may be busy.
  */
 export function usualThreads({ usable, all, request }: CpuFigures): number {
   const most = Math.max(1, usable - 1);
@@ -166,7 +166,7 @@ export function usualThreads({ usable, all, request }: CpuFigures): number {
 
 interface CpuFigures {
   readonly usable: number;
-  /** Of the machine. */
+  /** The machine's CPU count. */
   readonly all: number;
   /** Whole CPUs; undefined = it has a limit, or is in no Pod. */
   readonly request: string | undefined;

@@ -49,7 +49,7 @@ export function membersOf(headers: HeaderList, name: string): string[] {
   return headers.getAll(name).flatMap((line) => line.match(/[^ \t,]+/g) ?? []);
 }
 
-/** Of `name=value`, in a cookie or a query. */
+/** The name in a `name=value` pair of a cookie or a query. */
 export function nameOf(pair: string): string {
   const equals = pair.indexOf('=');
   return (equals === -1 ? pair : pair.slice(0, equals)).trim();

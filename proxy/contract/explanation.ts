@@ -49,7 +49,7 @@ export interface Explanation {
   readonly status: number | null;
   readonly listener: string | null;
   readonly owner: string | null;
-  /** What clients of the host get; null where no TLS is spoken, or nobody has the host. */
+  /** The certificate served for the host; null without TLS, or if the host has no owner. */
   readonly certificate: ExplainedCertificate | null;
   /** The objects that the owner came from. */
   readonly origins: readonly string[];

@@ -73,7 +73,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    * so `create` must throw for an invalid value. Proxies then keep their previous version.
    */
   readonly checkValue?: (spec: z.infer<S>, field: string, base64: string) => readonly ValueFinding[];
-  /** What a valid spec does here and not in Easegress, with the remedy, for whoever brings objects from there. */
+  /** How a valid spec behaves differently from Easegress, with the remedy, for users who migrate. */
   readonly unlikeEasegress?: (spec: z.infer<S>) => [path: string, message: string][];
 }
 

@@ -2,7 +2,7 @@
 // the parts, and each proxy gets the result. A topic states how two values of a key become one, and how many keys are
 // shared at most: of more, the busiest ones.
 //
-// All of it may be lost or late: whoever uses it keeps the last result, and takes silence for no news, never for zero.
+// Any report may be lost or late. Consumers keep the last result and never treat silence as zero.
 
 import { z } from 'zod';
 import { budgetUse, joinUses, maxSharedBudgets, rankOfUse, type BudgetUse } from './budget-use.ts';

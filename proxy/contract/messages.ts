@@ -36,12 +36,12 @@ export const streamPath = '/easegress.push.v1/stream';
 /** The name in an operator's certificate. Proxies expect it whichever address they connect to. */
 export const operatorName = 'easegress-operator';
 export const maxMessageBytes = 1024 * 1024;
-/** Of a unit as JSON; the rest is for the message's own fields, `asOf` among them. */
+/** Limit on a unit's JSON. The rest of a message is for its own fields, including `asOf`. */
 export const maxUnitBytes = maxMessageBytes - 8 * 1024;
-/** Of any unit as JSON: 8 MiB in base64, and room for names. */
+/** Limit on a large unit's JSON: 8 MiB in base64, plus room for names. */
 export const maxLargeUnitBytes = 12 * 1024 * 1024;
 export const maxReportBytes = 64 * 1024;
-/** Of an answer's value as JSON. */
+/** Limit on the JSON of an answer's value. */
 export const maxAnswerBytes = 512 * 1024;
 /** Questions that a proxy works on at the same time. */
 export const mostQuestions = 16;
@@ -158,7 +158,7 @@ export const toProxy = z.discriminatedUnion('type', [
     /** How many proxies it comes from. */
     proxies: z.number().int(),
   }),
-  /** `ms`: after that nobody waits for the answer. */
+  /** `ms` is how long the operator waits for the answer. */
   z.object({ type: z.literal('ask'), id: z.number().int(), question: z.string(), input: z.unknown(), ms: z.number() }),
   z.object({ type: z.literal('goodbye'), reason: z.string() }),
 ]);

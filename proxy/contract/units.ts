@@ -334,7 +334,7 @@ export const upstreamContent = z.strictObject({
   setUpstreamHost: z.boolean(),
   /** Bytes of a response body; negative = no limit; 0 = 4 MiB, but none for a gRPC call. */
   serverMaxBodySize: z.number().int(),
-  /** Fields of an answer's head; absent = 1,000. */
+  /** The maximum number of response header fields; absent = 1,000. */
   serverMaxHeaderFields: z.number().int().min(1).optional().meta({ since: 2, protects: true }),
   maxIdleConns: z.number().int().min(0),
   maxIdleConnsPerHost: z.number().int().min(0),
@@ -347,7 +347,7 @@ export const upstreamContent = z.strictObject({
   /** Absent = all requests are sent. */
   breaker: upstreamBreaker.optional().meta({ since: 11 }),
   rate: upstreamRate.optional().meta({ since: 12, protects: true }),
-  /** Until the head of the answer, all attempts together. Absent = any time. */
+  /** Timeout until the response head, over all attempts. Absent = none. */
   timeLimit: z.number().int().min(1).optional().meta({ since: 11 }),
   tls: upstreamTls,
 });
@@ -365,7 +365,7 @@ const endpointsContent = z.strictObject({
       port: z.number().int(),
       ready: z.boolean(),
       terminating: z.boolean(),
-      /** A person stated it, in an EndpointSlice; as in `servers`. */
+      /** A user wrote the address into an EndpointSlice; see `servers`. */
       outside: z.literal(true).optional().meta({ since: 8, protects: true }),
     }),
   ),

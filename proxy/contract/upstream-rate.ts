@@ -3,7 +3,7 @@
 import { z } from 'zod';
 
 export const upstreamRate = z.strictObject({
-  /** Of the policy. */
+  /** The name of the policy. */
   name: z.string(),
   /** Longest wait for a permission. */
   timeout: z.number().min(0),

@@ -39,7 +39,7 @@ export class BufferBody implements RepeatableBody {
     this.done = true;
   }
 
-  // As a RepeatableBody: the bytes are there for whoever wants them.
+  // RepeatableBody: the bytes are always available.
 
   get repeatable(): boolean {
     return true;

@@ -12,7 +12,7 @@ export interface Keeper {
   shed(cause: ProxyError): void;
 }
 
-/** Normal usage for any connection. One that holds less is never shed. */
+/** Normal usage for any connection. A client that holds no more than this is never shed. */
 const modestBytes = 256 * 1024;
 
 /** One address, or one /64 of IPv6, for as long as it has a connection. */

@@ -44,7 +44,7 @@ export const proxyErrors = {
   UpstreamReset: { status: 503, source: 'upstream', layer: 'upstream' },
   /** The origin cancelled the request: RST_STREAM with CANCEL. */
   UpstreamCancelled: { status: 503, source: 'upstream', layer: 'upstream' },
-  /** Never 408, which asks for the request anew: browsers send even a POST again. */
+  /** Never 408, which invites a retry: browsers resend even a POST. */
   UpstreamTimeout: { status: 504, source: 'upstream', layer: 'upstream' },
   UpstreamProtocol: { status: 502, source: 'upstream', layer: 'upstream' },
   UpstreamTooLarge: { status: 500, source: 'upstream', layer: 'upstream' },

@@ -11,8 +11,8 @@
 // - Exactly one of respond() and abort() is the end of the handler's part; a second call throws.
 // - A body has one owner. start() is called at most once. Until then nothing flows and the connection holds back.
 // - A body that is never started and not cancelled is cancelled by the adapter when the exchange is done.
-// - An answer may be whole before the request is. Who reads the body then gets the rest of it, unless the answer is an
-//   error (400 and above): that breaks it off.
+// - A response may finish before its request. The reader of the request body then still gets the rest, unless the
+//   status is 400 or above, which aborts the body.
 // - A chunk belongs to the receiver and is never written to again by the sender; the receiver must not change it
 //   either, because it may be part of a larger read.
 // - After end(), error() or cancel() nothing more is delivered.

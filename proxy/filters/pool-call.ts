@@ -1,6 +1,6 @@
-// How filters with pools send a request: choose a pool, send the request to its upstream and take the answer. The node is
-// done when the final head is there; the body is a stream that flows later. Balancing, connections, repetition on a dead
-// connection and time-outs are the upstream's.
+// How filters with pools send a request: choose a pool, call its upstream and take the response. The node ends when the
+// final head arrives; the body streams later. The upstream handles balancing, connections, retries on dead connections
+// and timeouts.
 //
 //   choose pool ─▶ upstream.send ─┬─▶ head ──▶ `` or failureCode       body flows to the client
 //                                 ├─▶ error ─▶ answer with its status, result by who is to blame

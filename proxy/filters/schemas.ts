@@ -1,5 +1,5 @@
-// The list of filter kinds that the operator sees: fields and declared results, nothing that runs. It has planned kinds
-// too, so that an object which uses one is told what is missing; index.ts lists what runs.
+// The filter kinds that the operator sees: fields and declared results, without runtime code. Planned kinds are
+// included, so that using one gives a specific error. index.ts lists the implemented ones.
 
 import { aiGatewayProxySchema } from './ai-gateway-proxy/schema.ts';
 import { bandwidthLimiterSchema } from './bandwidth-limiter/schema.ts';

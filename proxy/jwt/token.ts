@@ -95,7 +95,7 @@ function objectIn(base64url: string): Readonly<Record<string, unknown>> | null {
   }
 }
 
-/** A time that is no number is a fault: a limit that somebody meant must not be passed over. */
+/** A non-numeric time is an error, because an intended limit must not be ignored. */
 function timeFault({ exp, nbf, iat }: JwtClaims, now: number, tolerance: number): JwtFault | null {
   if ([exp, nbf, iat].some((time) => time !== undefined && !Number.isFinite(time))) return 'malformed';
   if (exp !== undefined && now >= (exp as number) + tolerance) return 'expired';

@@ -117,7 +117,7 @@ export class BudgetTable {
     return this.budget;
   }
 
-  /** Of the open budget: how many requests this proxy may admit in the period. */
+  /** How many requests this proxy may admit in the period of the open budget. */
   allowance(now: number): number {
     const { budget, id, words } = this;
     const stale = this.isStale(now);

@@ -139,7 +139,7 @@ export class Limiter implements Counters {
   }
 }
 
-/** Of the thread that came first. Two threads at once may mix their words, which only shifts the cycles for all. */
+/** The time set by the first thread. A race may mix two threads' words, which only shifts the cycles for all. */
 function creationTime(state: Int32Array, now: number): number {
   Atomics.compareExchange(state, 0, 0, (now % low30) + 1);
   Atomics.compareExchange(state, 1, 0, Math.floor(now / low30) + 1);

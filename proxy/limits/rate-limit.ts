@@ -23,7 +23,7 @@ export interface LimitSettings extends LimiterPolicy {
 
 export interface LimitKit extends Timers {
   sharedByAll(key: string, slots: number): Int32Array;
-  /** Told when a table has no room for a client. */
+  /** Called when a table has no room for a client. */
   count(event: 'crowded'): void;
 }
 

@@ -17,7 +17,7 @@ export function cryptText(digest: Buffer, order: readonly number[]): string {
   return text;
 }
 
-/** `length` bytes of `digest`, which begins anew where it ends. */
+/** `digest` repeated to `length` bytes. */
 export function repeated(digest: Buffer, length: number): Buffer {
   return Buffer.alloc(length, digest);
 }

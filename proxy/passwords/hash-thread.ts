@@ -1,5 +1,5 @@
-// A thread that compares passwords with slow hashes: bcrypt takes 80 ms for each, in which a data thread would serve
-// nobody. Started by slow-hashes.ts, in a bundle through the command's own entry.
+// A thread that verifies passwords against slow hashes. bcrypt takes 80 ms each, which would block a data thread.
+// Started by slow-hashes.ts; in a bundle, through the command's own entry point.
 
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';

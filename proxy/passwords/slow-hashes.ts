@@ -1,12 +1,12 @@
-// The passwords that a data thread has compared by another one, one after the other. Whoever asks has a queue of its own, and
-// all take turns: a crowd with wrong passwords at one door does not keep others waiting at theirs.
+// Sends a data thread's password checks to a hash thread, one at a time. Each caller has its own queue and the queues
+// take turns, so a flood of wrong passwords at one caller does not starve the others.
 //
 // The other thread is started with the first password and ended when none has come for a minute.
 
 import { Worker } from 'node:worker_threads';
 import { type HashQuestion, hashThreadRole } from './hash-thread.ts';
 
-/** Of one asker; bcrypt needs some three seconds for them. */
+/** The queue limit per caller: about three seconds of bcrypt. */
 export const mostWaiting = 32;
 const idleMs = 60_000;
 
@@ -86,5 +86,5 @@ export class SlowHashes {
   }
 }
 
-/** Of this thread. */
+/** One per thread. */
 export const slowHashes = new SlowHashes();

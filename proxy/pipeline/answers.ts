@@ -17,9 +17,9 @@ export function answerWith(
 }
 
 /**
- * Why a filter turns a request away. `reason` is for the access log, which names the filter; the client never sees it.
- * Where the reason is known beforehand make it in create(): an error costs more than the answer, and clients that are
- * turned away tend to come in crowds.
+ * The error with which a filter rejects a request. `reason` goes to the access log with the filter's name, never to the
+ * client. If the reason is known in advance, build the error in create(): it costs more than the response, and
+ * rejections often come in bursts.
  */
 export function rejection({ name }: Pick<FilterScope, 'name'>, status: number, reason: string): ProxyError {
   return new ProxyError('FilterRejected', `filter ${name}: ${reason}`, { status });

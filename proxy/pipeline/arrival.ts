@@ -14,7 +14,7 @@ export interface Arrival {
 }
 
 export interface PipelineTraits {
-  /** Of the unit. */
+  /** The unit's hash. */
   readonly hash: string;
   /** One of its filters has a cache. */
   readonly caches: boolean;

@@ -116,5 +116,5 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   }
 }
 
-/** Of one filter, by key. */
+/** One filter's background fetches, by key. */
 export type Backgrounds = Map<string, BackgroundFetch<unknown>>;

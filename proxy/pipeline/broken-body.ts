@@ -1,5 +1,5 @@
-// What is left in a message whose body cannot be had again: it was sent once already, or reading it failed. Whoever
-// starts it gets the reason, so that no later filter takes half a body, or none, for the whole.
+// Replaces a body that is no longer available, because it was already sent or reading it failed. Starting it yields the
+// error, so that no later filter mistakes a partial or missing body for the whole.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/exchange/exchange.ts';

@@ -1,5 +1,5 @@
-// One filter of a pipeline: carried over from the pipeline before when nothing of it has changed, else made anew from its
-// spec, its upstreams and the values that it takes from elsewhere.
+// Builds one filter of a pipeline from its spec, upstreams and referenced values, or reuses the previous pipeline's
+// instance if none of them changed.
 
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
@@ -91,7 +91,7 @@ async function inTime(made: Promise<FilterInstance>, { timer }: ScopeKit): Promi
     isLate = true;
     reject(new Error(`the filter was not ready within ${longestPreparationMs / 1000} s`));
   });
-  // What comes after that is nobody's.
+  // An instance that arrives after the timeout has no owner, so dispose of it.
   made.then((instance) => isLate && instance.dispose?.()).catch(() => undefined);
   try {
     return await Promise.race([made, late]);
@@ -170,7 +170,7 @@ function messageWithout(values: FilterValues, error: unknown): string {
   return message;
 }
 
-/** Whoever logs an error logs its cause. */
+/** Logging an error also logs its cause. */
 function causeOf(values: FilterValues, error: unknown): { readonly cause?: unknown } {
   return values.size === 0 ? { cause: error } : {};
 }

@@ -41,9 +41,9 @@ interface Surroundings {
   readonly unit: Unit<'pipeline'>;
   readonly kit: ScopeKit;
   readonly upstreams: UpstreamsByPath;
-  /** Of the former build of the filter. */
+  /** The background fetches of the filter's previous build. */
   readonly former: Backgrounds | null;
-  /** That the kind counts. */
+  /** The events that the filter kind counts. */
   readonly events: readonly string[];
 }
 

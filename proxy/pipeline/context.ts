@@ -83,13 +83,13 @@ export class Context implements RequestContext {
   node = 0;
   /** The flow ended with a result that `jumpIf` does not map. */
   unmapped = false;
-  /** Of the trace of that flow. */
+  /** The steps of that flow's trace. */
   steps = noSteps;
   /** While the node's handle() runs. */
   handling = false;
   /** The one token that may end the node. */
   deferred: DeferredNode | null = null;
-  /** What the token was told while handle() still ran. */
+  /** A result that the token received while handle() was still running. */
   earlyResult: string | null = null;
   earlyFailure: Error | null = null;
   nodeStartedAt = 0;
@@ -355,7 +355,7 @@ export class Context implements RequestContext {
     former.body.cancel(null);
   }
 
-  /** A response may stand in several namespaces: whoever copies it there need not read its body. */
+  /** A response may be in several namespaces, so that copying it does not require reading its body. */
   private holds(response: PipelineResponse): boolean {
     if (response === this.defaultResponse) return true;
     if (this.namedResponses !== null)

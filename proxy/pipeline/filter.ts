@@ -48,8 +48,8 @@ export interface UpstreamNote {
 }
 
 /**
- * The right to end a node later, once. After that, and when the client has left, its methods do nothing, so a filter
- * need not know whether somebody still waits.
+ * A one-time token for ending a node later. Once it is used or the client has left, its methods do nothing, so a filter
+ * need not check whether the request is still waiting.
  */
 export interface Deferred {
   complete(result: string): void;
@@ -57,7 +57,7 @@ export interface Deferred {
   fail(error: unknown): void;
 }
 
-/** Told when the client leaves while a filter holds the request: at most once, and never after the node has ended. */
+/** Notified if the client leaves while a filter holds the request: at most once, and never after the node ends. */
 export interface AbortListener {
   /** Gives up what runs for the request. Returns the result that the trace shows; nothing runs after it. */
   aborted(cause: ProxyError): string;
@@ -102,7 +102,7 @@ export interface RequestContext {
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote): void;
-  /** Remembers why the answer is not the upstream's; the access log names its layer. Null withdraws it. */
+  /** Records why the response is not the upstream's; the access log names its layer. Null clears it. */
   fail(error: ProxyError | null): void;
   /**
    * Runs once, in reverse order of registration, before the head goes to the client. Also runs for responses that the

@@ -53,7 +53,7 @@ const empty = Buffer.alloc(0);
 function withBody(ctx: RequestContext, use: UseBody, read: (done: WholeBodyDone) => void): ResultOrToken {
   const token = ctx.defer();
   read((error, data) => {
-    // Nobody is there to use it, and `use` may start something.
+    // The request was aborted, and `use` may have side effects.
     if (ctx.aborted !== null) return;
     let result: ResultOrToken;
     try {

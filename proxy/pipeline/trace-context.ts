@@ -5,7 +5,7 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 export interface TraceContext {
   /** 32 hexadecimal digits. */
   readonly traceId: string;
-  /** Span of whoever sent the request, 16 hexadecimal digits. */
+  /** The sender's span ID, 16 hexadecimal digits. */
   readonly parentId: string;
   /** The sender records the trace. */
   readonly sampled: boolean;

@@ -26,8 +26,8 @@ export function wholeResponse(response: PipelineResponse, done: WholeBodyDone, l
 }
 
 /**
- * Puts `data` in place of the body of a request, and takes out the fields that described the former one. The length is
- * stated by whoever sends the request.
+ * Replaces a request's body with `data` and removes the fields that described the old body. The length is set when the
+ * request is sent.
  */
 export function replaceRequestBody(request: PipelineRequest, data: Buffer): void {
   replaceBody(request, data, fieldsOfBody);
@@ -59,7 +59,7 @@ function whole(message: PipelineRequest | PipelineResponse, limit: number, done:
     done(null, empty);
     return;
   }
-  // Taken: while it is read, nobody else may find it.
+  // Detach the body, so that nothing else uses it while it is read.
   message.body = null;
   readWhole(body, limit, (error, data, trailers) => {
     message.body = error === null ? new BufferBody(data, trailers) : new BrokenBody(body.length, error);

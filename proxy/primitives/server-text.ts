@@ -34,7 +34,7 @@ export function serversIn(schema: z.ZodType, value: unknown, path: ServerUse['pa
   }
 }
 
-/** Of a URL, of `host:port`, or of what is a host already. */
+/** The host of a URL, of `host:port`, or of a bare host. */
 function hostIn(text: string): string {
   const [, named = text] = /^(\[.*\]|[^:]*):\d+$/.exec(text) ?? [];
   const host = text.includes('://') ? (URL.parse(text)?.hostname ?? text) : named || 'localhost';

@@ -23,12 +23,12 @@ export interface FieldMeta {
   readonly protects: boolean;
   readonly inactive: boolean;
   readonly inactiveValues: readonly unknown[];
-  /** Of one that is inactive: what does the same today, as an order. `` = nothing. */
+  /** For an inactive field: the alternative, as an imperative sentence. `` = none. */
   readonly instead: string;
   readonly format: string;
   /** It names a server that the filter asks by itself (server-text.ts). */
   readonly server: boolean;
-  /** Of a field in a unit: the minor version of the push protocol that brought it. 0 = it was always there. */
+  /** For a unit field: the minor push protocol version that added it. 0 = present from the start. */
   readonly since: number;
 }
 

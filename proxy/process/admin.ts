@@ -58,7 +58,7 @@ export async function startAdmin(options: AdminOptions): Promise<Admin> {
   }
 }
 
-/** A page that fails costs itself, not the process that serves traffic. It is told once, until it can be made again. */
+/** A failing page must not end the process. The failure is logged once until the page works again. */
 class PageFaults {
   private readonly log: AdminOptions['log'];
   private readonly failing = new Set<string>();

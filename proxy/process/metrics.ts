@@ -1,7 +1,7 @@
-// What /metrics shows. Whoever owns a number registers how it is read; nothing is kept here. Text in the format of
-// Prometheus 0.0.4. The process's own figures come from prom-client, which is loaded on the first scrape only. A single
-// metric that cannot be read is left out, told once and counted: it must not cost the page of all others. The figures of
-// the traffic may not be missing from a page that looks sound, so that without them there is none.
+// Renders /metrics in the Prometheus 0.0.4 text format. Each metric's owner registers a reader; no values are stored
+// here. Process metrics come from prom-client, loaded on the first scrape. An unreadable metric is omitted, logged once
+// and counted, so that the others are still served. Unreadable traffic metrics fail the whole scrape, because a page
+// without them would look healthy.
 
 import type { Log } from './log.ts';
 

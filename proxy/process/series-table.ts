@@ -19,7 +19,7 @@ export interface SeriesFamily {
   readonly failures?: readonly string[];
 }
 
-/** Of filters: each event has a cell, so there are 40 at most. */
+/** Filter events. Each has a cell, so there are at most 40. */
 export interface EventFamily {
   readonly events: readonly (string | undefined)[];
   /** Default: `filter`. */
@@ -34,7 +34,7 @@ const eventMetrics = {
 interface Slot {
   readonly name: string;
   family: SeriesFamily | EventFamily;
-  /** Of an EventFamily: all labels as text. */
+  /** For an EventFamily: all labels as text. */
   readonly labelValue: string;
   readonly index: number;
   /** When it was removed, null while it is in use. */

@@ -30,7 +30,7 @@ const variables: ReadonlyMap<string, Piece> = new Map<string, Piece>([
   ['Tags', formatTags],
 ]);
 
-/** Formats come from specs, so there are few; when they have changed so often, those of today are compiled anew. */
+/** Formats come from specs, so there are few. At this limit the cache is cleared and refilled on use. */
 const maxFormats = 1024;
 const compiled = new Map<string, Piece>();
 

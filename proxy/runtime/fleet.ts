@@ -1,5 +1,5 @@
-// A proxy as a member of its fleet: reports its part of each topic, keeps the newest result of all proxies, and answers
-// questions of operators. What is reported and what can be asked is registered by whoever owns it.
+// A proxy's role in its fleet: it reports its part of each topic, keeps the latest fleet-wide result, and answers
+// operators' questions. Topics and questions are registered by the modules that own them.
 
 import {
   fastIntervalMs,
@@ -58,7 +58,7 @@ export class Fleet implements FleetMember, Disposable {
     this.answers.set(question, answer);
   }
 
-  /** Of all proxies, this one included; null = nothing was heard since the start. It stays when no news comes. */
+  /** The last result for all proxies, including this one; null = none has arrived since startup. */
   state(topic: TopicName): (FleetState & { readonly ageMs: number }) | null {
     const heard = this.heard.get(topic);
     if (heard === undefined) return null;
@@ -66,7 +66,7 @@ export class Fleet implements FleetMember, Disposable {
     return { values, proxies, ageMs: this.kit.now() - at };
   }
 
-  /** Of every topic that something was heard of, for debug pages. */
+  /** The state of every topic that has a result, for debug pages. */
   states(): Readonly<Record<string, unknown>> {
     return Object.fromEntries([...this.heard.keys()].map((topic) => [topic, this.state(topic)]));
   }

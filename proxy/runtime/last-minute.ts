@@ -1,5 +1,5 @@
-// How much counters have grown within the last minute. Looks at them whenever it is asked, at most every five seconds; a
-// counter that fell began anew.
+// Measures how much counters grew in the last minute. It samples on demand, at most every five seconds, and treats a
+// decrease as a reset.
 
 const minuteMs = 60_000;
 const stepMs = 5_000;

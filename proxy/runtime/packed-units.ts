@@ -28,7 +28,7 @@ interface Place {
 export class PackedUnits {
   private readonly places = new Map<string, Place>();
   private readonly closed = new Set<Block>();
-  /** Of large units: name → digest of the content. */
+  /** For large units: name → digest of the content. */
   private readonly large = new Map<string, string>();
   private open: Block = emptyBlock();
 
@@ -66,7 +66,7 @@ export class PackedUnits {
     return place === undefined ? undefined : unitsOf(place.block)[place.index];
   }
 
-  /** Of a large unit with that digest. */
+  /** The content of the large unit with that digest. */
   largeContent(digest: string): unknown {
     for (const [name, known] of this.large) if (known === digest) return this.get(name)?.content;
     return undefined;

@@ -340,7 +340,7 @@ class MainRuntime implements Runtime {
       }
     }
     for (const rejection of rejections) {
-      // One that a thread could not bind is looked at anew when it is tried again, and others may have it meanwhile.
+      // Release an address that a thread could not bind. Others may take it, and the retry checks it again.
       if (!this.units.accepted.has(rejection.unit)) void this.release(rejection.unit);
       const level = this.settings.tellsRejections === true ? 'debug' : 'warn';
       this.kit.log[level]({ unit: rejection.unit, diagnostics: rejection.diagnostics, version }, 'unit is rejected');

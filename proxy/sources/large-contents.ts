@@ -24,7 +24,7 @@ export interface LargeFigures {
 }
 
 export interface ContentKit {
-  /** Of a large unit that the proxy has; undefined = it has none with that digest. */
+  /** The content of the proxy's large unit with that digest; undefined if it has none. */
   readonly known: (digest: string) => unknown;
   /** False when the connection is gone. */
   readonly ask: (digest: string, from: number) => boolean;
@@ -69,7 +69,7 @@ export class LargeContents implements LargeFigures {
     );
   }
 
-  /** False when nobody asked for it. */
+  /** Returns false for a piece that was not requested. */
   take({ digest, from, text }: { readonly digest: string; readonly from: number; readonly text: string }): boolean {
     const { awaited } = this;
     if (awaited === null) return false;

@@ -46,7 +46,7 @@ export interface FleetMember {
   connected(): void;
   /** The reports of all proxies, merged. */
   hear(topic: string, state: FleetState): void;
-  /** Rejects with an error whose message the operator is told. */
+  /** On rejection, the error's message is sent to the operator. */
   answer(question: string, input: unknown, signal: AbortSignal): Promise<unknown>;
 }
 

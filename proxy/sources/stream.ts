@@ -91,7 +91,7 @@ export class StreamSource implements UnitSource {
     const { times, random, log } = this.options;
     const { signal } = this.stopped;
     const candidates = new OperatorAddresses(this.options);
-    /** Failures in a row; a session that acknowledged something starts the count anew. */
+    /** Consecutive failures. A session that acknowledged something resets the count. */
     let failures = 0;
     while (!signal.aborted) {
       const address = await candidates.next();

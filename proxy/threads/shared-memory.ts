@@ -16,7 +16,7 @@ export const connectionsKey = 'connections/';
 
 export class SharedMemory {
   readonly arena = createArena();
-  /** Of fleet-wide rate limits. It is the first entry of the arena, so it always has room. */
+  /** The budgets of fleet-wide rate limits. As the arena's first entry, they always fit. */
   readonly budgets = new BudgetTable(new SharedArena(this.arena, () => {}).counters(budgetTableKey, budgetTableWords));
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;

@@ -26,7 +26,7 @@ export interface ThreadGroupOptions {
   readonly timer: (ms: number, fn: () => void) => () => void;
   /** Called for every thread that exits unexpectedly. */
   readonly lost: (index: number) => void;
-  /** Told what an event of a filter is called that its schema does not list. */
+  /** Called with the name of a filter event that its schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
   readonly ejected?: (upstream: string, ejection: Ejection) => void;
   /** Too many threads ended: the process should end too. */

@@ -1,7 +1,7 @@
-// Calls that wait for an answer's head from a live endpoint. When the endpoint is withdrawn, its Pod may end in good order
-// and still answer, or be gone with its node and say nothing for ever: nobody is told which. So a connection that is only
-// being made is given up at once, and an answer is waited for as long as something moves, then for a bounded time. What
-// has begun to answer is in no list: streams go on.
+// Calls waiting for a response head from a live endpoint. When the endpoint is withdrawn, its Pod may shut down
+// gracefully and still respond, or be lost with its node; the proxy cannot tell which. Pending connects are therefore
+// cancelled immediately. A response is awaited while there is progress, and then for a bounded time. Responses that
+// have started are not tracked, so streams continue.
 
 import type { EndpointsContent } from '#proxy/contract/units.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
@@ -37,7 +37,7 @@ interface EndpointsChange {
   readonly targets: readonly Target[];
 }
 
-/** Of one upstream, and of its later versions. */
+/** Shared by an upstream and its later versions. */
 export class AwaitedCalls {
   private first: AwaitingCall | null = null;
   private last: AwaitingCall | null = null;
@@ -62,7 +62,7 @@ export class AwaitedCalls {
     call.withdrawal?.end();
   }
 
-  /** `queue` says how long an answer is waited for; null = for ever. */
+  /** `queue` sets how long to wait for a response; null = forever. */
   endpointsChanged({ before, now, targets }: EndpointsChange, queue: DeadlineQueue | null): void {
     if (this.first === null) return;
     const known = aliveOf(before);
@@ -89,7 +89,7 @@ export class AwaitedCalls {
     for (const call of this.all()) if (call.endpoint === endpoint) call.moveIfSafe('the endpoint was ejected');
   }
 
-  /** A copy: whoever is told may leave the list, and begin other calls. */
+  /** Returns a copy, because a notified call may leave the list and start other calls. */
   private all(): AwaitingCall[] {
     const calls: AwaitingCall[] = [];
     for (let call = this.first; call !== null; call = call.later) calls.push(call);

@@ -207,7 +207,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     const again = this.mayRepeat(error);
     // Healthy servers close idle connections too.
     if (!again) this.blame(error);
-    // Also what may go to the same one again: its Pod may have ended, and then nobody answers there.
+    // Prefer another endpoint even if the same one may be retried, because its Pod may be gone.
     if ((again || this.maySwitch(error)) && (this.turnAway() || again)) {
       this.repeated = true;
       this.exchange = null;
@@ -227,8 +227,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   /**
-   * The time until the head is over, which a request that still moves puts off; or the time to look how far the answer's
-   * body has come.
+   * Either the response head timed out, which upload progress postpones, or a body progress check is due.
    */
   expire(): void {
     if (this.headSeen) {
@@ -388,7 +387,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (this.body !== this.request.body) this.body?.release(cause);
   }
 
-  /** False when there is nobody else. */
+  /** Returns false if there is no other endpoint. */
   private turnAway(): boolean {
     this.tried |= 1 << this.address;
     (this.refused ??= new Set()).add(this.endpoint);

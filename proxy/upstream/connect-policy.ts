@@ -6,8 +6,8 @@ import { BlockList, isIP } from 'node:net';
 
 export interface ConnectPolicy {
   /**
-   * `address` is a literal, as DNS or a spec gave it. `outside`: a tenant stated it, or the name that leads to it, so it may
-   * not be inside the cluster.
+   * `address` is a literal from DNS or a spec. `outside` means that a tenant supplied it, or the name that resolves to
+   * it, so it must not be inside the cluster.
    */
   allows(address: string, outside?: boolean): boolean;
 }
@@ -32,8 +32,8 @@ export function clusterConnectPolicy(allowed: readonly string[] = [], refused: r
 }
 
 /**
- * For whatever else a proxy may connect to: keeps tenants' own addresses out of the cluster, except for `allowed`. `inside`:
- * networks of Pods and Services, beside those that nobody on the internet has.
+ * Extends a connect policy to keep tenant-supplied addresses out of the cluster, except for `allowed`. `inside` lists
+ * the Pod and Service networks, in addition to the non-public ranges.
  */
 export function tenantConnectPolicy(
   around: ConnectPolicy,

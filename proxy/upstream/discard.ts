@@ -1,5 +1,5 @@
-// An answer that nobody gets because the request is repeated. A short one is read to its end, so that the connection can
-// serve again.
+// Discards a response because the request is retried. A short one is read to its end, so that the connection can be
+// reused.
 
 import type { Body } from '#proxy/exchange/exchange.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';

@@ -1,7 +1,6 @@
-// Logins that belong to a connection: NTLM, and Negotiate (RFC 4559) at most servers. What comes later on the connection
-// is served as whoever logged in there, with credentials or without. So a client that logs in gets connections to one
-// endpoint that nobody else uses, until its own connection closes: the login takes several requests, and what follows
-// need not repeat it.
+// Connection-based authentication: NTLM, and Negotiate (RFC 4559) on most servers. Later requests on the connection run
+// as the authenticated user, with or without credentials. A client that logs in therefore gets private connections to
+// one endpoint until its own connection closes. The login takes several requests, and later ones need not repeat it.
 
 import { type HeaderList, sameName } from '#proxy/exchange/headers.ts';
 import type { Pool } from './pool.ts';

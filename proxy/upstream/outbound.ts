@@ -38,7 +38,7 @@ export class Outbound {
   private readonly policy: ConnectPolicy;
   /** Hosts that may be inside the cluster; null = all. */
   private readonly inside: ReadonlySet<string> | null;
-  /** Made when they are needed: with tenants each filter has its own, and few ask anybody. */
+  /** Created on demand: with tenants each filter has its own agents, and few filters make requests. */
   private plain: HttpAgent | null = null;
   private secure: HttpsAgent | null = null;
   private readonly reading = new Map<string, Promise<string>>();
@@ -85,7 +85,7 @@ export class Outbound {
 
   /** As `fetch`, but filters that read the same URL at the same time share one request. */
   read(url: string, signal: AbortSignal): Promise<string> {
-    // Whoever gives up has waited long enough for the next one to ask anew. The others go on waiting.
+    // Once a caller gives up, enough time has passed for the next one to start afresh. The others keep waiting.
     signal.addEventListener('abort', () => this.reading.delete(url), { once: true });
     const same = this.reading.get(url);
     if (same !== undefined) return same;

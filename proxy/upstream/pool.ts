@@ -49,7 +49,7 @@ export interface Pool {
   readonly upgrades: boolean;
   /** With the PROXY protocol: the pool of one client's connections. */
   of?(client: RelayedClient | null): Pool;
-  /** Connections to the same endpoint that are shared with nobody; of HTTP/1.1, where there is a choice. */
+  /** A private pool for the same endpoint, using HTTP/1.1 where there is a choice. */
   apart(): Pool;
   /** A connection that takes a request, or null. `upgrade`: that asks for one. */
   take(upgrade: boolean): OriginConnection | null;
@@ -57,7 +57,7 @@ export interface Pool {
   connect(waiter: ConnectionWaiter, upgrade: boolean): () => void;
   /** Another upstream, and its limits, owns the pool from here on. */
   move(kit: ConnectKit, budget: IdleBudget): void;
-  /** One that was used again gave no answer in time: those that have been idle since before then may be dead as well. */
+  /** A reused connection timed out, so those idle since before `since` may be dead too. */
   doubt?(since: number): void;
   /** Closes what is idle; what is in use closes when it is done. */
   drain(): void;
@@ -190,7 +190,7 @@ class PooledConnection implements ConnectionOwner, IdleEntry {
   /** How long it may be idle, and what it still serves, as its server says. */
   private idleMs = Infinity;
   private requestsLeft = Infinity;
-  /** When the server may have started its idle timeout; 0 = the answer is still being received. */
+  /** When the server may have started its idle timeout; 0 = the response is still being received. */
   idleSince = 0;
   readonly connection: ClientConnection;
   private readonly pool: EndpointPool;
@@ -213,7 +213,7 @@ class PooledConnection implements ConnectionOwner, IdleEntry {
     this.requestsLeft = Math.min(this.requestsLeft, requests);
   }
 
-  /** All the rest of the answer may lie in the socket by now. */
+  /** The rest of the response may already be in the socket buffer. */
   paused(): void {
     if (this.idleSince === 0) this.idleSince = this.pool.budget.now();
   }

@@ -3,12 +3,12 @@
 // then one request finds out whether they are back. A refusal is no silence: it costs nothing to ask again.
 
 const restMs = 5000;
-/** Older ones have been withdrawn, or nobody asks for them. */
+/** Older endpoints have been withdrawn or are no longer used. */
 const forgetMs = 60_000;
 
-/** Of all upstreams of a thread: the same Pod stands behind many. */
+/** Shared by all upstreams of a thread, because one Pod can back many of them. */
 export class SilentEndpoints {
-  /** By `host:port`: until then nobody is to wait there. */
+  /** By `host:port`: the time until which the endpoint is avoided. */
   private readonly restsUntil = new Map<string, number>();
 
   get some(): boolean {
@@ -25,7 +25,7 @@ export class SilentEndpoints {
     this.restsUntil.set(endpoint, now + restMs);
   }
 
-  /** Somebody asks there who will know after `ms`: others wait for that. */
+  /** Records a probing call whose result is due within `ms`. Other calls avoid the endpoint until then. */
   asked(endpoint: string, now: number, ms: number): void {
     if (this.restsUntil.has(endpoint)) this.restsUntil.set(endpoint, now + ms);
   }

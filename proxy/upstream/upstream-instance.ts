@@ -272,7 +272,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.tellAwaited(before);
   }
 
-  /** That the unit has gone says nothing of the Pods: nobody may need it any more. */
+  /** A removed unit says nothing about its Pods, since it may simply be unused. */
   private tellAwaited(before: EndpointsContent | null): void {
     const { endpoints: now, targets, queues } = this;
     if (now !== null) this.awaited?.endpointsChanged({ before, now, targets }, queues.withdrawals);

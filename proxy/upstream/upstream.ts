@@ -42,9 +42,9 @@ export interface FailedAttempt {
 }
 
 export interface UpstreamCallbacks {
-  /** Whose logins the origin may tie to a connection; absent = nobody's. */
+  /** The client whose logins the origin may bind to a connection; absent = none. */
   readonly link?: ClientLink | null;
-  /** For whom the call is; read only where the origin is told, or chosen by it. */
+  /** The calling client. Read only to identify it to the origin or to choose an origin. */
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;

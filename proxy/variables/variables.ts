@@ -17,7 +17,7 @@ export class Variables {
   readonly authority: string;
   /** The response whose status and headers are meant, if it is not that of the context. */
   response: Pick<PipelineResponse, 'status' | 'headers'> | null = null;
-  /** Of the last regular expression that matched. */
+  /** The groups of the last regular expression that matched. */
   groups: readonly (string | undefined)[] = noGroups;
   /** The groups are parts of the decoded path. */
   hasDecodedGroups = false;

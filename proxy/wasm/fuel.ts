@@ -180,7 +180,7 @@ class Reader {
     return globals;
   }
 
-  /** Of a table, where its type comes first, or of a memory. */
+  /** Skips the limits of a memory, or of a table, whose type comes first. */
   private skipLimits(isTable: boolean): void {
     if (isTable) this.byte();
     const flags = this.byte();

@@ -42,7 +42,7 @@ export function readFilter(created: unknown): Filter {
   throw new Error('`create` returned no object with a function `handle`');
 }
 
-/** The stated values, with defaults. */
+/** The configured values, with defaults. */
 export function readSpec(
   fields: Readonly<Record<string, Field>>,
   stated: Readonly<Record<string, unknown>>,

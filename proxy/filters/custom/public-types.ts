@@ -56,7 +56,7 @@ export interface Request extends Message {
   method: string;
   /** Path and query, as the client sent them: `/a%20b?c=d`. */
   target: string;
-  /** Host with the port, if the client stated one. */
+  /** The host, with the port if the client sent one. */
   readonly host: string;
   readonly scheme: 'http' | 'https';
 }

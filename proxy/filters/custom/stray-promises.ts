@@ -21,7 +21,7 @@ export function reportRejections(module: ModuleInUse): () => void {
 
 function take(reason: unknown): void {
   const known = [...inUse].filter(({ file }) => lineOf(reason, file) !== '');
-  // Errors of Node's own functions often have no line of whoever called them. One of the modules did.
+  // Errors from Node's own functions often lack the caller's stack frame. The caller was one of the modules.
   const blamed = known.length === 0 && hasNoFile(reason) ? [...inUse] : known;
   if (blamed.length === 0 && !isOfModule(reason)) throw reason;
   for (const { report } of blamed) report(reason);

@@ -8,7 +8,7 @@ export interface Validators {
   readonly modified: number;
 }
 
-/** Status of the answer, in the order of RFC 9110 13.2.2; 200 = the file. */
+/** The response status, evaluated in the order of RFC 9110 13.2.2; 200 = send the file. */
 export function evaluate(headers: HeaderList, file: Validators): 200 | 304 | 412 {
   const match = headers.getAll('if-match');
   if (match.length > 0) {

@@ -1,4 +1,4 @@
-// What browsers are told about a file, by the end of its name (IANA's registry). Texts are UTF-8.
+// Media types by file extension (IANA's registry). Text is UTF-8.
 
 const byType: Readonly<Record<string, string>> = {
   'text/html': 'html htm',

@@ -1,5 +1,5 @@
-// Adds members to a JSON text: to the object, or to each object of an array. The text is edited and not written anew, so
-// that everything else stays as the client wrote it, also numbers that do not fit a double, such as ids of 64 bits.
+// Adds members to a JSON object, or to each object of an array. The text is edited rather than reserialised, so
+// everything else stays as the client wrote it, including numbers that do not fit a double, such as 64-bit IDs.
 
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 

@@ -1,5 +1,5 @@
-// Kafka: sends the body of a request as a message. Without `sync` nobody waits for the broker, and the response is up to a later
-// filter.
+// Kafka: sends the request body as a message. Without `sync` it does not wait for the broker, and the response is left
+// to a later filter.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';

@@ -146,7 +146,7 @@ export const oidcAdaptor = defineFilter({
 
         const state = answer.get('state') ?? '';
         const login = cookies.login(request.headers, state);
-        // Somebody has reloaded the page, or logged in elsewhere meanwhile.
+        // The user reloaded the page, or logged in elsewhere meanwhile.
         if (login === null) return session === null ? refuse(ctx, unknown) : send(ctx, `${originOf(ctx)}/`, []);
         const error = answer.get('error');
         if (error === null) return comeBack(ctx, rawQueryOf(request.target), login);

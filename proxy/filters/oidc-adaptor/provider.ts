@@ -15,7 +15,7 @@ const refreshableMs = 7 * 86_400_000;
 const refreshAheadMs = 30_000;
 /** Concurrent token requests. */
 const mostExchanges = 64;
-/** Of a session whose tokens do not say when they end. */
+/** Lifetime of a session whose tokens have no expiry. */
 const defaultSeconds = 3600;
 /** Characters. */
 const longestReason = 200;
@@ -26,7 +26,10 @@ export class LoginRefused extends Error {}
 export interface Provider {
   /** Null until discovery has succeeded. */
   loginPage(login: Omit<Login, 'until' | 'target'>, challenge: string, redirectURI: string): string | null;
-  /** Trades the answer in the query for tokens. Rejects with LoginRefused, or another error when there is no answer. */
+  /**
+   * Exchanges the authorization response in the query for tokens. Rejects with LoginRefused, or with another error if
+   * the provider does not respond.
+   */
   session(query: string, login: Login, redirectURI: string): Promise<Session>;
   /** Rejects like `session`. */
   refresh(session: Session): Promise<Session>;
@@ -190,7 +193,7 @@ function readMetadata(text: string): Metadata {
 /** Applies the connect policy to the requests of the library. */
 function fetchThrough({ outbound }: FilterScope, redirectURI: string): Client.CustomFetch {
   return async (url, { body, headers, signal }) => {
-    // It must be what the login page got, to the letter; the library takes it from the URL of the answer.
+    // It must exactly match what the login page received, but the library derives it from the callback URL.
     if (body instanceof URLSearchParams && body.has('redirect_uri') && !redirectURI.startsWith('/'))
       body.set('redirect_uri', redirectURI);
     const text = body instanceof URLSearchParams ? body.toString() : undefined;

@@ -1,6 +1,6 @@
-// Cookies that only this filter can read and write: encrypted with AES-256-GCM, and each bound to what it is for. The key
-// comes from the client secret, so that all proxies have the same one, and from what the filter is and whom it trusts:
-// nothing that another filter has made can be read, whoever wrote its secret.
+// Cookies that only this filter can read and write, encrypted with AES-256-GCM and bound to their purpose. The key is
+// derived from the client secret, so that all proxies share it, and from the filter's identity and whom it trusts.
+// Another filter's cookies are therefore unreadable, whatever its secret.
 
 import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes } from 'node:crypto';
 

@@ -1,5 +1,5 @@
-// Where a login is kept: in the browser, encrypted. Browsers take 4 KB a cookie, and tokens are often longer, so a session may
-// have several. While somebody logs in, another cookie of ten minutes remembers what the answer of the provider must fit.
+// Sessions are stored encrypted in the browser. A cookie holds 4 KB and tokens are often longer, so a session may span
+// several. During login, a separate ten-minute cookie holds the values that the provider's response must match.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
@@ -101,7 +101,7 @@ export class SessionCookies {
     return Array.from({ length: mostCookies }, (_, i) => `${this.name}${i === 0 ? '' : `-${i}`}=; Path=/; Max-Age=0`);
   }
 
-  /** Of a login that begins. Only the path that people come back to gets it. */
+  /** The cookie for a new login. It is sent only to the callback path. */
   begin(login: Omit<Login, 'until'>): string {
     const sealed = this.seal.seal('login', JSON.stringify({ ...login, until: Date.now() + loginMs }));
     return this.loginCookie(login.state, sealed, loginMs / 1000);
@@ -114,7 +114,7 @@ export class SessionCookies {
     return login !== null && login.state === state && Date.now() < login.until ? login : null;
   }
 
-  /** Of a login that is over: its answer counts once. */
+  /** Deletes the cookie of a finished login, so that the provider's response is accepted only once. */
   end({ state }: Login): string {
     return this.loginCookie(state, '', 0);
   }

@@ -7,7 +7,7 @@ import { BundleError, readBundle } from './bundle.ts';
 import { hostFunctions } from './functions.ts';
 
 const entrypoint = 'http/allow';
-/** Of 64 KiB each. The library starts with five. */
+/** In pages of 64 KiB. The library starts with five. */
 const memory = { initial: 5, maximum: 1024 };
 /** Steps of a decision: a small policy takes a thousand, and five million take some 50 ms. */
 const fuel = 5_000_000;

@@ -18,7 +18,7 @@ import { remoteFilterSchema } from './schema.ts';
 /** As in Easegress. */
 const mostBody = 64 * 1024;
 const mostReply = 3 * mostBody;
-/** Of one filter in a thread. Further ones would only wait for a server that does not keep up. */
+/** The limit per filter and thread. More requests would only wait for an overloaded server. */
 const mostWaiting = 1000;
 const usualTimeoutMs = 30_000;
 

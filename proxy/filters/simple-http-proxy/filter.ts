@@ -52,7 +52,7 @@ export const simpleHttpProxy = defineFilter({
   },
 });
 
-/** For the proxy alone, or about the clients behind it, which are nobody's business on the internet. */
+/** Fields meant for the proxy, or that describe its clients and must not reach the internet. */
 const ownFields = [
   'proxy-authorization',
   'forwarded',

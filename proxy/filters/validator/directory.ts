@@ -41,7 +41,7 @@ export class Directory {
     };
   }
 
-  /** Null when the directory gives no answer. */
+  /** Null if the directory does not respond. */
   async isPassword(user: string, password: string): Promise<boolean | null> {
     // A bind without a password would succeed anonymously (RFC 4513 5.1.2).
     if (user === '' || password === '') return false;

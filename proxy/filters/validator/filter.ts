@@ -50,7 +50,7 @@ function checksOf({ headers, jwt, signature, oauth2, basicAuth }: ValidatorSpec,
   if (oauth2?.tokenIntrospect !== undefined) checks.push(new IntrospectionCheck(oauth2.tokenIntrospect, scope));
   if (oauth2?.jwt !== undefined) checks.push(new AccessTokenCheck(oauth2.jwt, scope));
   if (basicAuth !== undefined) checks.push(new BasicAuthCheck(basicAuth, scope));
-  // Whatever the spec says, a filter without a check lets nobody in by mistake.
+  // Fail closed: whatever the spec says, a filter without checks must not admit requests.
   if (checks.length === 0) throw new Error('nothing is required');
   return checks;
 }

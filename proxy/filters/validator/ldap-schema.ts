@@ -34,7 +34,7 @@ export const ldapSchema = z.strictObject({
 
 export type LdapSpec = z.infer<typeof ldapSchema>;
 
-/** In PEM; `` = not stated. */
+/** PEM; `` = not set. */
 export interface LdapCertificates {
   readonly certBase64: string;
   readonly keyBase64: string;

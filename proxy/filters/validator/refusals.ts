@@ -34,7 +34,7 @@ export class Refusal {
   }
 }
 
-/** RFC 6750 3: whoever sent a token is told that it is invalid, others that one is needed. */
+/** RFC 6750 3: the challenge says that the token is invalid if one was sent, and otherwise that one is needed. */
 export function tokenRefusal(scope: Pick<FilterScope, 'name'>, reason: string, isSent = true): Refusal {
   return new Refusal(scope, 401, reason, isSent ? invalidToken : tokenNeeded);
 }
@@ -42,7 +42,7 @@ export function tokenRefusal(scope: Pick<FilterScope, 'name'>, reason: string, i
 const tokenNeeded: Field = ['WWW-Authenticate', 'Bearer'];
 const invalidToken: Field = ['WWW-Authenticate', 'Bearer error="invalid_token"'];
 
-/** Whoever has to be asked does not answer: nobody passes, and clients may try again. */
+/** The service that verifies credentials does not respond. The request is refused, and the client may retry. */
 export function unavailable(scope: Pick<FilterScope, 'name'>, reason: string): Refusal {
   return new Refusal(scope, 503, reason, soon);
 }

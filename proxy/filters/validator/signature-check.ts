@@ -1,5 +1,5 @@
-// `signature`: the request must be signed with a known key, in its headers or, for a signed URL, in its query. What is checked
-// is made anew from the request as it is here, its body included.
+// `signature`: the request must be signed with a known key, in its headers or, for a signed URL, in its query. The
+// signature is recomputed from the request as this filter sees it, including the body.
 
 import { timingSafeEqual } from 'node:crypto';
 import type { z } from 'zod';

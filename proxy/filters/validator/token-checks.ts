@@ -1,4 +1,4 @@
-// `jwt` and `oauth2.jwt`: a token that the client shows is checked here, without asking anybody.
+// `jwt` and `oauth2.jwt`: the client's token is verified locally.
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { cookieOf } from '#proxy/exchange/cookies.ts';

@@ -23,7 +23,7 @@ export class Verdicts<V extends Verdict> {
     return unexpired(this.good.get(credentials)) ?? unexpired(this.bad.get(credentials));
   }
 
-  /** `ask` gives null when there is no answer. */
+  /** `ask` resolves with null if there is no response. */
   find(credentials: string, ask: () => Promise<V | null>): Promise<V | null> {
     const same = this.pending.get(credentials);
     if (same !== undefined) return same;

@@ -51,7 +51,7 @@ export const webSocketProxy = defineFilter({
   },
 });
 
-/** A refusal of the server is its answer, whatever its status. */
+/** The server's refusal is passed on as a normal response, whatever its status. */
 const noFailures = new Uint8Array(1000);
 
 /** As in Easegress 0 stands for the default. */

@@ -66,7 +66,7 @@ const defaultHost = 'default.easegress.invalid';
 /** Milliseconds. */
 const selfMadeLife = 3650 * 86_400_000;
 
-/** For clients that name no host with a certificate: they get an answer over TLS, once they look past the certificate. */
+/** The fallback when no host's certificate matches. Clients that accept it still get a response over TLS. */
 export function selfMadeCertificate(now: number): KeyedCertificate {
   const validity = { from: new Date(now - 300_000), to: new Date(now + selfMadeLife) };
   return issueServer(createAuthority(defaultHost, validity), defaultHost, [defaultHost], validity);
