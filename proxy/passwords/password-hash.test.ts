@@ -22,6 +22,13 @@ describe('a stored password', () => {
     expect(isPassword(stored, `{PLAIN}${stored}`)).toBe(true);
   });
 
+  it('in the form of a word and a number stays a cleartext password', () => {
+    expect([isPassword('Christmas2026', 'Christmas2026'), isPassword('Christmas', 'Christmas2026')]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
   it('of 13 characters is cleartext if DES cannot produce it', () => {
     expect(isPassword('mypassword123', 'mypassword123')).toBe(true);
   });

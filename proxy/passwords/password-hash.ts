@@ -25,6 +25,9 @@ const forms = {
   des: /^[./\dA-Za-z]{12}[.26AEIMQUYcgkosw]$/,
 } as const;
 
+/** Existing user files have cleartext passwords such as `Christmas2026`. About one DES hash in 40,000 has this form. */
+const wordLike = /^[A-Za-z]?[a-z]*\d*$/;
+
 /** What is wrong with a stored password, as the end of a sentence about it; null = nothing. */
 export function hashFault(stored: string): string | null {
   if (stored === '' || stored === cleartext) return 'is empty';
@@ -54,6 +57,7 @@ export function isHash(stored: string): boolean {
 export function isPassword(password: string, stored: string): boolean {
   const bytes = Buffer.from(password);
   if (stored.startsWith(cleartext)) return isSame(password, stored.slice(cleartext.length));
+  if (isDes(stored) && wordLike.test(stored) && isSame(password, stored)) return true;
   if (isDes(stored)) return isSame(desCrypt(bytes, stored.slice(0, 2)), stored.slice(2));
   const cost = forms.bcrypt.exec(stored)?.[1];
   if (cost !== undefined) return Number(cost) >= lowestCost && compareSync(password, stored);
