@@ -1,20 +1,24 @@
 // What operation does to a cluster every day, while clients go on: none of them may notice.
 
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { askAt, command, control, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/cluster.ts';
 import { expectNothingLost, under, type LoadTarget } from '#test/support/cluster-load.ts';
 import { until } from '#test/support/fleet.ts';
 import { processesOf } from '#test/support/node-processes.ts';
+import { cachedHost, openSites } from './sites.ts';
 
 let space: TestSpace;
-let target: LoadTarget;
+let sites: LoadTarget[];
+let address = '';
 
 beforeAll(async () => {
   space = await TestSpace.create();
   await space.echo('web', { replicas: 4, preStop: 5 });
-  await space.ingress('web', 'rollouts.test', 'web');
-  target = { address: await proxyAddress(), host: 'rollouts.test' };
-  await until('it is served', async () => (await askAt(target.address, target.host)).status === 200);
+  sites = await openSites(space);
+  address = await proxyAddress();
 });
 
 /** Until the new Pods are ready and the old ones gone. */
@@ -56,12 +60,26 @@ async function podsOf(component: string, path: string): Promise<string[]> {
 
 describe('nothing is lost', () => {
   it('while the Pods of a backend are replaced', async () => {
-    expectNothingLost(await under(target, () => rollout(space.name, 'web', 'app=web')));
+    expectNothingLost(await under(sites, () => rollout(space.name, 'web', 'app=web')));
+  });
+
+  it('while a cache is purged', async () => {
+    const isHit = async (): Promise<boolean> =>
+      String((await askAt(address, cachedHost, '/news')).headers.get('cache-status')).includes('; hit');
+    await until('the page is cached', isHit);
+    const cli = join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
+    const env = { ...process.env, KUBECONFIG: inject('cluster').kubeconfig };
+    const result = await under(sites, async () => {
+      for (let n = 0; n < 20; n++) await isHit();
+      await promisify(execFile)(process.execPath, [cli, 'purge', 'cached', '-n', space.name, '--all'], { env });
+    });
+    expect(await isHit()).toBe(false);
+    expectNothingLost(result);
   });
 
   it('while the proxies are replaced', async () => {
     const { namespace } = inject('cluster');
-    const result = await under(target, () => rollout(namespace, 'easegress-proxy', componentLabel('proxy')));
+    const result = await under(sites, () => rollout(namespace, 'easegress-proxy', componentLabel('proxy')));
     expectNothingLost(result);
     // Those on kept connections were told to go elsewhere.
     expect(result.moved).toBeGreaterThan(0);
@@ -69,16 +87,16 @@ describe('nothing is lost', () => {
 
   it('while the operators are replaced', async () => {
     const { namespace } = inject('cluster');
-    const result = await under(target, () => rollout(namespace, 'easegress-operator', componentLabel('operator')));
+    const result = await under(sites, () => rollout(namespace, 'easegress-operator', componentLabel('operator')));
     expectNothingLost(result);
     await space.ingress('after', 'after.test', 'web');
-    await until('a new Ingress is served', async () => (await askAt(target.address, 'after.test')).status === 200);
+    await until('a new Ingress is served', async () => (await askAt(address, 'after.test')).status === 200);
   });
 
   it('while all Pods of ours are evicted as by a drain of their nodes, which the budgets allow one by one', async () => {
     const all = 'app.kubernetes.io/component in (operator, proxy)';
     let refused = 0;
-    const result = await under(target, () =>
+    const result = await under(sites, () =>
       untilReplaced(inject('cluster').namespace, all, async () => {
         const pods = (await kubectl('get', 'pods', '-l', all, '-o', 'name')).trim().split('\n');
         const evicted = pods.map((pod) => until(`${pod} may go`, () => evict(pod.replace(/^pod./, '')), 60));
@@ -101,7 +119,7 @@ describe('nothing is lost', () => {
     const pods = await podsOf('operator', '.metadata.name} {.metadata.uid');
     const [leader = ''] = pods.find((pod) => holder.includes(pod.split(' ')[1] ?? '-'))?.split(' ') ?? [];
     expect(leader).not.toBe('');
-    const result = await under(target, async () => {
+    const result = await under(sites, async () => {
       // Without a chance to give its Lease back.
       const killed = await processesOf('operator', leader);
       expect(killed).toHaveLength(1);
@@ -111,7 +129,7 @@ describe('nothing is lost', () => {
         'the new leader writes status',
         async () => {
           const path = 'jsonpath={.status.loadBalancer.ingress[0].ip}';
-          return (await space.kubectl('get', 'ingress/later', '-o', path)) === target.address;
+          return (await space.kubectl('get', 'ingress/later', '-o', path)) === address;
         },
         45,
       );
@@ -123,10 +141,10 @@ describe('nothing is lost', () => {
   it('while the kubelet is away, and objects change', async () => {
     const restarts = (): Promise<string[]> => podsOf('proxy', '.status.containerStatuses[0].restartCount');
     const before = await restarts();
-    const result = await under(target, async () => {
+    const result = await under(sites, async () => {
       await control('kubelet', 'stop');
       await space.ingress('meanwhile', 'meanwhile.test', 'web');
-      await until('it is served', async () => (await askAt(target.address, 'meanwhile.test')).status === 200);
+      await until('it is served', async () => (await askAt(address, 'meanwhile.test')).status === 200);
     });
     await control('kubelet', 'start');
     expectNothingLost(result);

@@ -3,11 +3,13 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { KeptConnection, get, type Answer } from './answers.ts';
+import { KeptConnection, type Answer } from './answers.ts';
 
 export interface LoadTarget {
   readonly address: string;
   readonly host: string;
+  /** Further header lines, each with its line end. */
+  readonly headers?: string;
 }
 
 export interface LoadResult {
@@ -23,9 +25,12 @@ export interface LoadResult {
 const pauseMs = 20;
 const body = 'x'.repeat(64 * 1024);
 
-/** Resolves when `during` is done and every request has its answer. */
-export async function under(target: LoadTarget, during: () => Promise<void>): Promise<LoadResult> {
-  const load = new Load(target);
+/** Resolves when `during` is done and every request has its answer. Requests take turns among several hosts of one address. */
+export async function under(
+  target: LoadTarget | readonly LoadTarget[],
+  during: () => Promise<void>,
+): Promise<LoadResult> {
+  const load = new Load([target].flat());
   const clients = [load.kept('GET'), load.kept('GET'), load.kept('POST'), load.anew('GET'), load.anew('POST')];
   try {
     await during();
@@ -45,10 +50,18 @@ export function expectNothingLost({ sent, ok, failed }: LoadResult): void {
 class Load {
   over = false;
   readonly result: LoadResult = { sent: 0, ok: 0, moved: 0, failed: [] };
-  private readonly target: LoadTarget;
+  private readonly targets: readonly LoadTarget[];
+  /** The last cookie that each host has set, as a header line. */
+  private readonly cookies = new Map<string, string>();
 
-  constructor(target: LoadTarget) {
-    this.target = target;
+  constructor(targets: readonly LoadTarget[]) {
+    this.targets = targets;
+  }
+
+  private get target(): LoadTarget {
+    const target = this.targets[this.result.sent % this.targets.length];
+    if (target === undefined) throw new Error('the load has no target');
+    return target;
   }
 
   /** One after the other on a connection, as long as it lasts. */
@@ -89,17 +102,19 @@ class Load {
 
   private async ask(connection: KeptConnection, method: 'GET' | 'POST'): Promise<Answer | null> {
     const path = `/${method}/${this.result.sent++}`;
-    const { host } = this.target;
-    const head = method === 'GET' ? get(path, host) : `POST ${path} HTTP/1.1\r\nHost: ${host}\r\n`;
-    const request = method === 'GET' ? head : `${head}Content-Length: ${body.length}\r\n\r\n${body}`;
+    const { host, headers = '' } = this.target;
+    const head = `${method} ${path} HTTP/1.1\r\nHost: ${host}\r\n${headers}${this.cookies.get(host) ?? ''}`;
+    const request = method === 'GET' ? `${head}\r\n` : `${head}Content-Length: ${body.length}\r\n\r\n${body}`;
     try {
       const answer = await connection.ask(request);
+      const cookie = answer.headers.get('set-cookie')?.[0]?.split(';')[0];
+      if (cookie !== undefined) this.cookies.set(host, `Cookie: ${cookie}\r\n`);
       const fault = faultOf(answer, path, method === 'GET' ? 0 : body.length);
       if (fault === '') this.result.ok++;
-      else this.fail(`${method} ${fault}`);
+      else this.fail(`${method} ${host} ${fault}`);
       return answer;
     } catch (error) {
-      this.fail(`${method} ${String(error)}`);
+      this.fail(`${method} ${host} ${String(error)}`);
       return null;
     }
   }
