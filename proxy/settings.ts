@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
 import { oneOf, readSettings } from '#proxy/process/flags.ts';
+import { memoryLimit } from '#proxy/process/memory-room.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 
@@ -144,7 +145,11 @@ export function readProxySettings(
   env: Readonly<Record<string, string | undefined>>,
 ): ProxySettings {
   const threads = usualThreads({ usable: availableParallelism(), all: cpus().length, request: env['CPU_REQUEST'] });
-  const stated = readSettings(proxySettingsSchema, argv, { EASEGRESS_THREADS: String(threads), ...env });
+  const usual = {
+    EASEGRESS_THREADS: String(threads),
+    EASEGRESS_CACHE_SIZE: String(usualCacheSize(env['MEMORY_REQUEST'])),
+  };
+  const stated = readSettings(proxySettingsSchema, argv, { ...usual, ...env });
   // Where others than the owner of the process write pipelines, its tokens and keys are not for them to serve.
   const isShared = stated.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
   const settings = { ...stated, isShared, fileRoots: stated.fileRoots ?? (isShared ? [] : null) };
@@ -170,4 +175,14 @@ interface CpuFigures {
   readonly all: number;
   /** Whole CPUs; undefined = it has a limit, or is in no Pod. */
   readonly request: string | undefined;
+}
+
+/**
+ * In MiB; 0 leaves the default. Without a memory limit the chart passes the request, in bytes. The cache stays within a
+ * quarter of it, because a node that is short of memory first evicts the Pods that exceed their requests.
+ */
+function usualCacheSize(request: string | undefined): number {
+  const quarter = Math.ceil(Number(request) / 4 / 1024 / 1024);
+  // A LimitRange can add a limit that the chart does not know of.
+  return quarter > 0 && quarter < Math.min(256, memoryLimit() / 8 / 1024 / 1024) ? quarter : 0;
 }

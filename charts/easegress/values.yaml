@@ -289,7 +289,7 @@ proxy:
   # requests.cpu, at least two. Other CPUs of the node are left to others, and each thread uses 45 MB even when idle.
   threads: -1
   # Memory for cached responses in each proxy, in MiB; only used by pools with memoryCache. 0: 256, or an eighth of
-  # limits.memory if that is less.
+  # limits.memory if that is less. Without that limit, at most a quarter of requests.memory.
   cacheSize: 0
   # Log level: error, warn, info or debug.
   logLevel: info

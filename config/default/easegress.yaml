@@ -590,6 +590,7 @@ spec:
             - { name: POD_ADDRESS, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: status.podIP } } }
             - { name: NODE_NAME, valueFrom: { fieldRef: { apiVersion: v1, fieldPath: spec.nodeName } } }
             - { name: CPU_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.cpu, divisor: '0' } } }
+            - { name: MEMORY_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: '0' } } }
           resources:
             requests:
               cpu: 200m

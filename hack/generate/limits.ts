@@ -277,7 +277,7 @@ function processes(): Row[] {
   return [
     [
       'cached responses of a proxy',
-      `${size(defaultCacheBytes)}, or an eighth of the container's memory limit if that is less`,
+      `${size(defaultCacheBytes)}, or an eighth of the container's memory limit if that is less; in a Pod of the chart without a limit, at most a quarter of its request`,
       '`--cache-size`',
       'responses that were not used recently are removed; `easegress_cache_evictions_total`',
     ],

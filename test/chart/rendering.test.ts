@@ -50,6 +50,16 @@ describe('a rendering with the defaults', () => {
     expect(await env({ proxy: { resources: { limits: { cpu: 4 } } } })).toBe(false);
   });
 
+  it('keeps the cache within the memory request of a proxy without a limit', async () => {
+    const env = async (values: Values) => JSON.stringify((await render(values)).workload('proxy').container['env']);
+    expect(await env({})).toContain('MEMORY_REQUEST');
+    expect(await env({ proxy: { resources: { limits: { memory: '1Gi' } } } })).not.toContain('MEMORY_REQUEST');
+    const flags = ['--operator=a:1', '--token-file=t', '--ca-file=c', '--state-dir=s'];
+    const size = (request: number, ...more: string[]) =>
+      readProxySettings([...flags, ...more], { MEMORY_REQUEST: String(request * 2 ** 20) }).cacheSize / 2 ** 20;
+    expect([size(256), size(0), size(4096), size(256, '--cache-size=500')]).toEqual([64, 0, 0, 500]);
+  });
+
   it('has a proxy on each node and waits for no address once they take ports of nodes', async () => {
     const rendering = await render({ proxy: { hostPort: { enabled: true } } });
     expect(rendering.workload('proxy').object.kind).toBe('DaemonSet');

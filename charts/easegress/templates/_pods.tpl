@@ -57,6 +57,9 @@ env:
   {{- if and (eq .component "proxy") (not (dig "limits" "cpu" "" ($own.resources | default dict))) }}
   - { name: CPU_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.cpu, divisor: '0' } } }
   {{- end }}
+  {{- if and (eq .component "proxy") (not (dig "limits" "memory" "" ($own.resources | default dict))) }}
+  - { name: MEMORY_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: '0' } } }
+  {{- end }}
   {{- with $own.extraEnv }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
