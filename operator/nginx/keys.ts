@@ -161,14 +161,18 @@ export class Keys {
     return this.parsed(key, parseObjectName, '`name` or `namespace/name`');
   }
 
-  /** The entries of the object that the key names. If it is not available, the paths answer 503, as in ingress-nginx. */
-  entries(key: string, kind: 'Secret' | 'ConfigMap'): Annotations | undefined {
+  /**
+   * The entries of the object that the key names. If it is not available, the paths answer 503, as in ingress-nginx, unless
+   * it is `optional`.
+   */
+  entries(key: string, kind: 'Secret' | 'ConfigMap', { optional = false } = {}): Annotations | undefined {
     const name = this.objectName(key);
     if (name === undefined) return undefined;
     this.needsObjects = true;
     const found = this.context.lookup?.(kind, name, !this.has(key));
     if (found === undefined || 'entries' in found) return found?.entries;
-    this.verdicts.push({ key, verdict: 'invalid', closes: true, ...found });
+    if (optional) this.judge(key, 'invalid', found.message.replace(/, so the paths answer 503/, ''), false);
+    else this.verdicts.push({ key, verdict: 'invalid', closes: true, ...found });
     return undefined;
   }
 

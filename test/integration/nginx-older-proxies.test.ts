@@ -35,6 +35,7 @@ describe.each([1, 11])('a proxy with protocol 1.%i', (minor) => {
     { 'rewrite-target': '/' },
     { 'app-root': '/a' },
     { 'backend-protocol': 'HTTP' },
+    { 'proxy-ssl-verify': 'off' },
     { 'ssl-passthrough': 'true' },
   ])('serves an Ingress with %j and a canary as a plain one', (keys) => {
     const documents = [ingress('a', keys), ingress('b', { canary: 'true', 'canary-weight': '10' })];

@@ -37,6 +37,13 @@ describe('verdicts on annotations of ingress-nginx', () => {
     expect(findings(nginxIngress('b', keys)).find((line) => line.startsWith(code))).toContain(text);
   });
 
+  it('only warn about missing custom headers in our own class', () => {
+    const own = nginxIngress('b', { 'custom-headers': 'absent' }, { spec: { ingressClassName: 'easegress' } });
+    const told = findings(own).join('\n');
+    expect(told).toMatch(/AnnotationNotApplied: .*default\/absent does not exist/);
+    expect(told).not.toMatch(/ValueNotFound|503/);
+  });
+
   it('say which Ingress decides for a host', () => {
     const second = nginxIngress('b', { 'app-root': '/b' }, { host: 'a', paths: { '/b': 'app' } });
     expect(findings(nginxIngress('a', { 'app-root': '/a' }), second).join('\n')).toContain(

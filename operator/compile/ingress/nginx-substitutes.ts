@@ -3,15 +3,18 @@
 // their own release does: as a plain one, or with 503 if it restricts access.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { catalogue } from '#operator/nginx/catalogue.ts';
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { restricts } from '#operator/nginx/route.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
+import { foreignAnnotations } from '#operator/resources/foreign-annotations.ts';
 import type { CompiledUnit } from '../result.ts';
 
 /** Whether the paths must not be served without their annotations. The class nginx has settings beyond these. */
-export function needsAnnotations({ route, closed, verdicts, isNginxClass }: Translation): boolean {
+export function needsAnnotations({ route, closed, stated, isNginxClass }: Translation): boolean {
   if (closed || isNginxClass || route.snippets !== null || restricts(route)) return true;
-  return verdicts.some(({ key, verdict }) => verdict !== 'meaningless' && catalogue.keys.get(key)?.protects === true);
+  if (route.hostSettings.some(({ protects }) => protects)) return true;
+  const annotations = Object.entries(stated).map(([key, value]) => [nginxPrefix + key, value] as const);
+  return foreignAnnotations(Object.fromEntries(annotations)).protecting.length > 0;
 }
 
 export function withSubstitute(made: CompiledUnit, substitute: CompiledUnit['unit']['content']): CompiledUnit {

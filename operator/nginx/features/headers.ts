@@ -36,7 +36,9 @@ export const headers: Feature = {
     if (keys.context.isNginxClass) readDefaults(keys, route);
     const host = textWithVariables(keys, 'upstream-vhost');
     if (host !== undefined) route.requestHeaders.push(requestHeader('Host', host));
-    for (const [name, value] of Object.entries(keys.entries('custom-headers', 'ConfigMap') ?? {})) {
+    // Earlier versions served Ingresses of our own class without these headers, so an upgrade must not close them.
+    const custom = keys.entries('custom-headers', 'ConfigMap', { optional: !keys.context.isNginxClass });
+    for (const [name, value] of Object.entries(custom ?? {})) {
       if (isHeaderName(name)) route.responseHeaders.push(responseHeader(name, literal(value)));
       else
         keys.judge(
