@@ -162,7 +162,9 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const settings = readProxySettings(ofProxy, runEnvironment(process.env, process.stderr));
   await speak(settings);
   const { createLogger, lineOutlet, linePrinter } = await import('#proxy/process/logger.ts');
-  const { folderSource, registerPages, startControl } = await import('./main.ts');
+  const { startControl } = await import('./startup/control.ts');
+  const { registerPages } = await import('./startup/debug-pages.ts');
+  const { folderSource } = await import('./startup/open-source.ts');
   const { runProxy } = await import('#proxy/main.ts');
   const { acceptLocalPurges } = await import('./purge/local-purges.ts');
   const { localSource } = await import('./startup/local-source.ts');

@@ -14,7 +14,9 @@ import { testAuthority } from '#test/support/tls.ts';
 import { statusCommand } from './commands/status.ts';
 import { createApiClient } from './kubernetes/client.ts';
 import { soleLeadership } from './kubernetes/leadership.ts';
-import { folderSource, startControl, startOperator, type Operator } from './main.ts';
+import { startOperator, type Operator } from './main.ts';
+import { startControl } from './startup/control.ts';
+import { folderSource } from './startup/open-source.ts';
 import { systemClock } from '#proxy/process/clock.ts';
 import { readOperatorSettings } from './settings/settings.ts';
 import { openWriting } from './status/writing/open-writing.ts';
@@ -76,7 +78,7 @@ describe('an operator over files', () => {
   it('does not start without its folder, because proxies would drop what they have', async () => {
     const flags = ['--files', join(dir, 'missing'), '--state-dir', join(dir, 'state'), '--listen', '127.0.0.1:0'];
     const started = startOperator(readOperatorSettings(flags, {}), { log: silent, print: () => {} });
-    await expect(started).rejects.toThrow('missing cannot be reached (ENOENT); create the folder or correct --files');
+    await expect(started).rejects.toThrow('missing (ENOENT); create the folder or correct --files');
   });
 
   it('pushes what it compiled to a proxy, and an edit as a change', async () => {
@@ -144,7 +146,7 @@ describe('an operator over files', () => {
     });
     await asked.promise;
     const early = await fetch(`http://127.0.0.1:${port}/readyz`);
-    expect([early.status, await early.text()]).toEqual([503, 'what exists was not published yet\n']);
+    expect([early.status, await early.text()]).toEqual([503, 'the initial sync has not finished\n']);
     publishing.resolve();
     await using _running = await started;
     expect((await fetch(`http://127.0.0.1:${port}/readyz`)).status).toBe(200);

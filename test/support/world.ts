@@ -8,9 +8,11 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { folderSource, startControl, startOperator, type Control, type Operator } from '#operator/main.ts';
+import { startOperator, type Operator } from '#operator/main.ts';
 import { ingressOptionsOf } from '#operator/settings/ingress.ts';
+import { startControl, type Control } from '#operator/startup/control.ts';
 import { localSource } from '#operator/startup/local-source.ts';
+import { folderSource } from '#operator/startup/open-source.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import type { Condition } from '#operator/status/conditions.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';

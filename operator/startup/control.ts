@@ -1,0 +1,108 @@
+// The control plane without a network: source, store, compile, publish and status. The operator puts its push server in
+// front of it; `easegress run` hands its sessions to a proxy in the same process.
+
+import { build } from '#proxy/process/build.ts';
+import { systemClock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { trimAfter } from '#proxy/process/trim.ts';
+import { createCompiler, type Compiler, type CompilerOptions } from '#operator/compile/compile.ts';
+import { startLoop, type Loop } from '#operator/loop/loop.ts';
+import { Sessions } from '#operator/publish/sessions.ts';
+import { Purges } from '#operator/purge/purges.ts';
+import type { ObjectSource } from '#operator/sources/object-event.ts';
+import { startReporter } from '#operator/status/reporter.ts';
+import { createStatusTable, type StatusTable } from '#operator/status/status.ts';
+import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
+import type { StatusWriter } from '#operator/status/writing/status-writer.ts';
+import { createStore, type Store } from '#operator/store/store.ts';
+
+export interface Control extends AsyncDisposable {
+  readonly sessions: Sessions;
+  readonly store: Store;
+  readonly compiler: Compiler;
+  readonly statuses: StatusTable;
+  readonly loop: Loop;
+  readonly purges: Purges;
+  /** Null = nothing is written. */
+  readonly writer: StatusWriter | null;
+}
+
+export interface ControlOptions {
+  /** The control plane takes ownership and disposes of it. */
+  readonly source: ObjectSource;
+  readonly log: Log;
+  /** Absent = as for a folder of manifests. */
+  readonly compiling?: CompilerOptions;
+  /** Absent = no status is written. */
+  readonly writing?: StatusWriting;
+  /** Aborts a start that is waiting for its source. */
+  readonly signal?: AbortSignal;
+  /** Gets a line for each object whose conditions changed. */
+  readonly print: (line: string) => void;
+}
+
+/** Resolves when the initial compile has been published. */
+export async function startControl({
+  source,
+  compiling,
+  log,
+  print,
+  signal,
+  writing,
+}: ControlOptions): Promise<Control> {
+  await using run = new AsyncDisposableStack();
+  const store = createStore();
+  const compiler = createCompiler(compiling);
+  const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored);
+  const writer = writing === undefined ? null : run.use(writing.start(statuses, store));
+  const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
+  const reporter = run.use(
+    startReporter({
+      statuses,
+      store,
+      print,
+      timer,
+      changed: (...told) => writer?.take(...told),
+      whole: () => writing?.leads() ?? true,
+    }),
+  );
+  const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
+  const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
+  run.use(source);
+  const loop = run.use(
+    startLoop({
+      source,
+      store,
+      compile: (changes) => compiler.update(changes),
+      slices: compiler,
+      publish(delta) {
+        sessions.publish(delta);
+        trimAfter(delta.upserts.length);
+      },
+      status: (change) => reporter.update(change),
+      clock: systemClock,
+      log,
+    }),
+  );
+  await unlessAborted(loop.started, signal);
+  const parts = run.move();
+  return {
+    sessions,
+    store,
+    compiler,
+    statuses,
+    loop,
+    purges,
+    writer,
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+function unlessAborted(work: Promise<void>, signal?: AbortSignal): Promise<void> {
+  if (signal === undefined) return work;
+  const { promise, reject } = Promise.withResolvers<never>();
+  const abort = (): void => reject(signal.reason);
+  signal.addEventListener('abort', abort, { once: true });
+  if (signal.aborted) abort();
+  return Promise.race([work, promise]).finally(() => signal.removeEventListener('abort', abort));
+}

@@ -1,0 +1,40 @@
+// The pages of the operator's debug port. They redact secrets.
+
+import type { Admin } from '#proxy/process/admin.ts';
+import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
+import { describeStates } from '#operator/peers/fleet-states.ts';
+import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
+import type { Control } from './control.ts';
+
+const figuresTimeoutMs = 2_000;
+
+/** Debug pages of the control plane, which `easegress run` serves next to the proxy's. */
+export function registerPages(
+  admin: Admin,
+  { store, statuses, sessions }: Control,
+  fleet: FleetSharing | null = null,
+): void {
+  admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, redactedObject));
+  admin.debug('sessions', () => sessions.rows());
+  admin.debug('figures', () => sessions.askAll('figures', null, figuresTimeoutMs));
+  admin.debug('states', () => describeStates(sessions, fleet));
+  admin.debug('status', () => [...statuses.all.values()]);
+  admin.debug('files', () => [...store.placeDiagnostics().values()].flat());
+}
+
+/** Separate from the other pages because a proxy in the same process has a page of this name. */
+export function registerUnitsPage(admin: Admin, { compiler }: Control): void {
+  admin.debug('units', ({ name }) => {
+    const units = [...compiler.units().values()].map(({ unit }) => unit);
+    return namedOrAll(units, name, redactedUnit);
+  });
+}
+
+/** `?name=` filters a page by name. */
+function namedOrAll<T extends { readonly name: string }>(
+  all: readonly T[],
+  name: string | undefined,
+  show: (one: T) => unknown,
+): unknown[] {
+  return all.filter((one) => name === undefined || one.name === name).map(show);
+}

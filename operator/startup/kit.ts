@@ -1,0 +1,23 @@
+// What the composition root hands to the parts of the operator that it opens.
+
+import type { Admin } from '#proxy/process/admin.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { Metrics } from '#proxy/process/metrics.ts';
+import type { ApiClient } from '#operator/kubernetes/client.ts';
+import type { Leadership } from '#operator/kubernetes/leadership.ts';
+import type { KubernetesSource } from '#operator/sources/kubernetes.ts';
+
+export interface OperatorKit {
+  /** Null when objects come from files. */
+  readonly client: ApiClient | null;
+  /** The watches on the API server; null when objects come from files. */
+  readonly cluster: KubernetesSource | null;
+  readonly leadership: Leadership;
+  readonly admin: Admin;
+  readonly metrics: Metrics;
+  readonly log: Log;
+  /** Disposes of the parts in reverse order. */
+  readonly run: AsyncDisposableStack;
+  /** Aborts a start that is waiting for the API server. */
+  readonly signal?: AbortSignal;
+}

@@ -1,0 +1,73 @@
+// Connects the control plane to the proxies, through the push server, and to the other replicas. Called by the
+// composition root.
+
+import { systemClock } from '#proxy/process/clock.ts';
+import { datedReader } from '#operator/loop/dated.ts';
+import { registerFleetMetrics } from '#operator/peers/fleet-metrics.ts';
+import { FleetSharing } from '#operator/peers/fleet-sharing.ts';
+import { peerPath } from '#operator/peers/messages.ts';
+import type { Peers } from '#operator/peers/peers.ts';
+import { registerPushMetrics } from '#operator/publish/push-metrics.ts';
+import { startPushServer, type PushServer } from '#operator/publish/server.ts';
+import type { OperatorSettings } from '#operator/settings/settings.ts';
+import type { Control } from './control.ts';
+import type { OperatorKit } from './kit.ts';
+import { followIdentity, type Identity } from './open-identity.ts';
+import { openPeers, openYielding, type Replica } from './open-replicas.ts';
+
+export interface FleetKit extends OperatorKit {
+  readonly replica: Replica;
+  readonly identity: Identity;
+  readonly control: Control;
+}
+
+export interface Fleet {
+  /** Null when there is a single replica. */
+  readonly peers: Peers | null;
+  readonly sharing: FleetSharing;
+  /** Whether this replica leaves its proxies to the others because its watches have stalled. */
+  readonly yields: () => boolean;
+}
+
+export function joinFleet(settings: OperatorSettings, kit: FleetKit): Fleet {
+  const { cluster, replica, control, leadership, metrics, run } = kit;
+  const { sessions, loop } = control;
+  if (cluster !== null && replica.elected !== null) {
+    const { election } = replica.elected;
+    sessions.date(
+      datedReader({ versions: () => cluster.versions(), quiet: () => loop.quiet, cluster: () => election.uid }),
+    );
+  }
+  const peers = openPeers(settings, { ...kit, sessions });
+  const sharing = peers?.fleet ?? run.use(new FleetSharing(sessions, systemClock));
+  registerFleetMetrics(metrics, sharing, leadership);
+  if (peers !== null) run.defer(peers.onComplete(() => control.writer?.refresh()));
+  // Read the status that the previous leader wrote before writing our own.
+  run.defer(leadership.onChange(() => loop.acked(sessions.acks(), 'all')));
+  const stalled = (): boolean => (cluster?.stalled() ?? []).length > 0;
+  return { peers, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
+}
+
+/** Resolves when proxies can connect. */
+export async function openPush(
+  settings: OperatorSettings,
+  { peers, yields }: Fleet,
+  kit: FleetKit,
+): Promise<PushServer> {
+  const { identity, metrics, log, run } = kit;
+  const { sessions } = kit.control;
+  const push = run.use(
+    await startPushServer({
+      address: settings.listen,
+      certificate: () => identity.authority.issue(identity.names),
+      verifier: identity.verifier,
+      sessions,
+      unready: yields,
+      ...(peers === null ? {} : { doors: new Map([[peerPath, peers.door]]) }),
+      log,
+    }),
+  );
+  followIdentity(identity, { push, sessions, metrics, run });
+  registerPushMetrics(metrics, sessions, push);
+  return push;
+}

@@ -1,0 +1,77 @@
+// Opens the source of objects: the Kubernetes API or a folder of manifests. Called by the composition root.
+
+import { access } from 'node:fs/promises';
+import { systemClock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { editJudge } from '#operator/admission/edit-judge.ts';
+import type { CompilerOptions } from '#operator/compile/compile.ts';
+import { createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
+import { openCluster } from '#operator/kubernetes/open-cluster.ts';
+import { keepReach } from '#operator/kubernetes/reach-keeper.ts';
+import { nginxOptionsOf } from '#operator/settings/ingress.ts';
+import type { OperatorSettings } from '#operator/settings/settings.ts';
+import { fileSource } from '#operator/sources/files.ts';
+import { kubernetesSource, type KubernetesSource } from '#operator/sources/kubernetes.ts';
+import { withNamedFiles } from '#operator/sources/named-files.ts';
+import type { ObjectSource } from '#operator/sources/object-event.ts';
+import { withCompiledPolicies } from '#operator/sources/rego/compiled-policies.ts';
+import type { OperatorKit } from './kit.ts';
+import { withDefaultCertificate } from './open-default-certificate.ts';
+
+/** The users' objects, with their policies compiled and with the default certificate if the fleet needs one. */
+export async function openSource(
+  settings: OperatorSettings,
+  compiling: CompilerOptions,
+  kit: OperatorKit,
+): Promise<ObjectSource> {
+  const { client, cluster } = kit;
+  if (client === null || cluster === null) return folderSource(settings.files, compiling);
+  const objects = withCompiledPolicies(cluster, 'affected objects');
+  const needsCertificate = compiling.portMode === 'fleet' && compiling.fleet.selfMade;
+  return needsCertificate ? withDefaultCertificate(objects, settings, { ...kit, client }) : objects;
+}
+
+/** A missing mount must not be served as an empty folder: proxies would drop their configuration. */
+export async function folderSource(files: string, compiling?: CompilerOptions): Promise<ObjectSource> {
+  try {
+    await access(files);
+    const source = withNamedFiles(fileSource(files, { judge: editJudge(compiling) }), files);
+    return withCompiledPolicies(source, 'all changes');
+  } catch (error) {
+    const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+    throw new Error(`cannot access the manifests in ${files} (${reason}); create the folder or correct --files`, {
+      cause: error,
+    });
+  }
+}
+
+/** Outlives the control plane, which disposes of the source. */
+export async function openClient(
+  { kubeconfig, context, namespace }: OperatorSettings,
+  env: NodeJS.ProcessEnv,
+  { log, run }: Pick<OperatorKit, 'log' | 'run'>,
+): Promise<ApiClient> {
+  const cluster = await openCluster(kubeconfig, env, () => Date.now(), context);
+  log.info({ server: cluster.server, namespaces: namespace }, 'reading objects from the Kubernetes API');
+  const client = run.use(createApiClient(cluster));
+  run.use(keepReach({ client, clock: systemClock, random: () => Math.random(), log }));
+  return client;
+}
+
+export function clusterSource(settings: OperatorSettings, client: ApiClient, log: Log): KubernetesSource {
+  const { namespace: namespaces, className, configMaps, defaultCertificate } = settings;
+  const random = (): number => Math.random();
+  const secrets = defaultCertificate === '' ? [] : [defaultCertificate];
+  const nginx = nginxOptionsOf(settings);
+  return kubernetesSource({
+    client,
+    namespaces,
+    className,
+    configMaps,
+    secrets,
+    nginx,
+    clock: systemClock,
+    random,
+    log,
+  });
+}
