@@ -5,6 +5,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
+import { checkBundle } from './generate/crd-bundle.ts';
 import { crdYaml } from './generate/crd.ts';
 import { insertFields } from './generate/filter-readme.ts';
 import { diagnosticsPage, filtersPage, resourcesPage } from './generate/pages.ts';
@@ -21,8 +22,9 @@ const chartCrds = 'charts/easegress/files/crds';
 /** Path in the tree → its contents. */
 export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>();
-  for (const kind of resourceKinds) {
-    if (kind.group !== ownGroup) continue;
+  const ownKinds = resourceKinds.filter((kind) => kind.group === ownGroup);
+  checkBundle(ownKinds.map((kind) => crdYaml(kind)));
+  for (const kind of ownKinds) {
     const name = `${ownGroup}_${kind.plural}.yaml`;
     files.set(`crds/${name}`, crdYaml(kind)).set(`${chartCrds}/${name}`, crdYaml(kind));
   }

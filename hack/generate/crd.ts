@@ -4,7 +4,7 @@
 
 import { dump } from 'js-yaml';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { build } from '#proxy/process/build.ts';
+import { crdBundle } from './crd-bundle.ts';
 import { structuralSchema, type Structural } from './structural.ts';
 
 const maxBytes = 200 * 1024;
@@ -36,7 +36,7 @@ function crd(kind: ResourceKind): Record<string, unknown> {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     // Tells the installer whether the installed CRD is older.
-    metadata: { name: `${kind.plural}.${kind.group}`, annotations: { [bundleAnnotation]: build } },
+    metadata: { name: `${kind.plural}.${kind.group}`, annotations: { [bundleAnnotation]: crdBundle.version } },
     spec: {
       group: kind.group,
       scope: 'Namespaced',

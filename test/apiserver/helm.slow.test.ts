@@ -208,10 +208,11 @@ describe('releases', () => {
 describe('CRDs of another bundle', () => {
   it('that is older and of another release are refused with the line that brings the new ones', async () => {
     const version = (await mark(bundle)) ?? '';
-    await annotate({ [bundle]: '0.0.1' });
+    // That of the first release, whose CRDs refuse values that are valid today.
+    await annotate({ [bundle]: '0.1.0' });
     const error = await install('edge', 'two').catch((reason: unknown) => reason);
-    expect(String(error)).toContain('has version 0.0.1 and belongs to release zero/easegress');
-    expect(await mark(bundle)).toBe('0.0.1');
+    expect(String(error)).toContain('has version 0.1.0 and belongs to release zero/easegress');
+    expect(await mark(bundle)).toBe('0.1.0');
     await obey(error);
     expect(await mark(bundle)).toBe(version);
     expect(await install('edge', 'two')).toContain('STATUS: deployed');

@@ -2,6 +2,7 @@
 // do to each other.
 
 import { describe, expect, it } from 'vitest';
+import { crdBundle } from '#hack/generate/crd-bundle.ts';
 import { accessRules } from '#operator/kubernetes/access.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { at, render, type ChartObject, type Rendering } from '#test/support/chart.ts';
@@ -115,7 +116,7 @@ describe('CRDs', () => {
     for (const { metadata } of crds) {
       expect(metadata.annotations).toMatchObject({
         'helm.sh/resource-policy': 'keep',
-        'easegress.megaease.com/bundle-version': metadata.labels['app.kubernetes.io/version'],
+        'easegress.megaease.com/bundle-version': crdBundle.version,
       });
     }
   });

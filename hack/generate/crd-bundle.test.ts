@@ -1,0 +1,22 @@
+import { describe, expect, it } from 'vitest';
+import { checkBundle, digestOf } from './crd-bundle.ts';
+
+const crd = (properties: object): string[] => [JSON.stringify({ spec: { properties } })];
+const policy = { type: 'string', enum: ['random'], description: 'How to select a server.' };
+const bundle = { version: '0.2.0', digest: digestOf(crd({ policy })) };
+
+describe('the version of the CRDs', () => {
+  it.each([
+    ['a new value', { policy: { ...policy, enum: ['random', 'leastRequest'] } }],
+    ['a new bound', { policy: { ...policy, maxLength: 10 } }],
+    ['a new field named description', { policy, description: { type: 'string' } }],
+  ])('must be raised for %s', (_, properties) => {
+    expect(() => checkBundle(crd(properties), bundle)).toThrow(
+      `raise the version and set the digest to ${digestOf(crd(properties))}`,
+    );
+  });
+
+  it('stays when only the wording changes', () => {
+    expect(() => checkBundle(crd({ policy: { ...policy, description: 'Policy.' } }), bundle)).not.toThrow();
+  });
+});

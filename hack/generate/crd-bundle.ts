@@ -1,0 +1,34 @@
+// The version of the CRDs. The chart compares it with that of installed CRDs, and refuses to work with older ones. It is
+// not the version of the package, because CRDs also change between two of those.
+
+import { createHash } from 'node:crypto';
+import { load } from 'js-yaml';
+
+export interface CrdBundle {
+  readonly version: string;
+  /** Of the specs of all CRDs at this version. */
+  readonly digest: string;
+}
+
+export const crdBundle: CrdBundle = { version: '0.2.0', digest: 'a68d0b8778cce2ba' };
+
+/** Throws if the CRDs, given as YAML, have changed since the bundle got its version. Wording does not count. */
+export function checkBundle(crds: readonly string[], bundle: CrdBundle = crdBundle): void {
+  const digest = digestOf(crds);
+  if (digest === bundle.digest) return;
+  throw new Error(
+    `the CRDs differ from those of version ${bundle.version}; in hack/generate/crd-bundle.ts, ` +
+      `raise the version and set the digest to ${digest}`,
+  );
+}
+
+export function digestOf(crds: readonly string[]): string {
+  // The generator wrote these texts, so each is an object with a spec.
+  const specs = crds.map((text) => (load(text) as { spec: unknown }).spec);
+  return createHash('sha256').update(JSON.stringify(specs, withoutWording)).digest('hex').slice(0, 16);
+}
+
+function withoutWording(key: string, value: unknown): unknown {
+  // A field that is named `description` or `message` has a schema here, not a string.
+  return typeof value === 'string' && (key === 'description' || key === 'message') ? undefined : value;
+}
