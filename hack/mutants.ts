@@ -89,7 +89,7 @@ function whereMoved({ file, find, replace, test }: Mutant): string | null {
 /** A test that is red anyway would catch every mutant. */
 async function demandGreen(tests: readonly string[]): Promise<void> {
   const { passed, output } = await runTests(trees[0] ?? '', tests, allLimitMs);
-  if (!passed) throw new Error(`the tests that the mutants name are not green without a mutant:\n${output}`);
+  if (!passed) throw new Error(`the tests of the mutants fail even without a mutant:\n${output}`);
 }
 
 /** Returns those that no test has caught. */

@@ -54,11 +54,11 @@ export async function start(
   const dir = await mkdtemp(join(tmpdir(), 'easegress-start-'));
   run.defer(() => rm(dir, { recursive: true, force: true }));
   for (const [index, port] of echoPorts.entries()) {
-    await checkFree(port, `echo upstream ${index + 1} would listen on it; end the process that has it`);
+    await checkFree(port, `echo upstream ${index + 1} would listen on it; stop the process that uses it`);
     run.use(await startEchoUpstream(`echo-${index + 1}`, port));
   }
   if (servicesPort !== undefined) {
-    await checkFree(servicesPort, 'the services of the cookbook would listen on it; end the process that has it');
+    await checkFree(servicesPort, 'the services of the cookbook would listen on it; stop the process that uses it');
     run.use(await startStandInServices(servicesPort));
   }
   const flags = ['--files', files, '--state-dir', join(dir, 'operator'), '--listen', '127.0.0.1:0'];
@@ -73,7 +73,7 @@ export async function start(
   const ports = listenerPorts(operator);
   for (const port of ports) {
     for (let n = 1; n <= proxies; n++) {
-      const hint = `proxy ${n} would listen on it; end the process that has it, or change \`port: ${port}\` in ${relative(process.cwd(), files)}`;
+      const hint = `proxy ${n} would listen on it; stop the process that uses it, or change \`port: ${port}\` in ${relative(process.cwd(), files)}`;
       await checkFree(port + offset(n), hint);
     }
   }
@@ -84,7 +84,7 @@ export async function start(
 
   const lost = children.map(async (child) => {
     await child.ended;
-    if (!signal.aborted) throw new Error(`${child.name} has ended; see its messages above`);
+    if (!signal.aborted) throw new Error(`${child.name} has exited; see its messages above`);
   });
   await Promise.race([aborted(signal), ...lost]);
   print('\nending …');
@@ -161,7 +161,7 @@ async function ready(child: Child, signal: AbortSignal): Promise<void> {
   let over = false;
   void child.ended.then(() => (over = true));
   while (!signal.aborted) {
-    if (over) throw new Error(`${child.name} has ended; see its messages above`);
+    if (over) throw new Error(`${child.name} has exited; see its messages above`);
     const answer = await fetch(`http://127.0.0.1:${child.adminPort}/readyz`).catch(() => null);
     if (answer?.ok === true) return;
     await new Promise((resolve) => setTimeout(resolve, 50));
@@ -175,11 +175,10 @@ function welcome(operator: Operator, children: readonly Child[], files: string):
   const examples = exampleRequests(units, offsets);
   return [
     '',
-    `serving ${files === '' ? '.' : files}, edit a file there and the answers change:`,
-    ...(routes.length === 0
-      ? ['nothing yet, for no HTTPServer or Ingress there has a path that can be served']
-      : routes
-    ).map((line) => `  ${line}`),
+    `serving ${files === '' ? '.' : files}; edits there take effect at once:`,
+    ...(routes.length === 0 ? ['nothing yet: no HTTPServer or Ingress there has a usable path'] : routes).map(
+      (line) => `  ${line}`,
+    ),
     '',
     ...(examples.length === 0 ? [] : ['try:', ...examples.map((line) => `  ${line}`), '']),
     `operator pages: http://127.0.0.1:${operator.debugPort}/debug`,

@@ -37,7 +37,7 @@ describe('the command line', () => {
       2,
       /^easegress proxy: unknown flag --operatr; did you mean --operator\?\n$/,
     ],
-    ['an operator without manifests', ['operator'], 2, /^easegress operator: --files: name the folder.*\n$/],
+    ['an operator without manifests', ['operator'], 2, /^easegress operator: --files: set the folder.*\n$/],
     ['a proxy without an operator', ['proxy'], 2, /^easegress proxy: set the address of the operator.*\n$/],
     [
       'a proxy without a token',

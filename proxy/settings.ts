@@ -30,7 +30,7 @@ function listField() {
 }
 
 function networksField() {
-  return listField().refine(areNetworks, 'IP addresses and CIDR networks with commas between');
+  return listField().refine(areNetworks, 'IP addresses and CIDR networks, separated by commas');
 }
 
 function areNetworks(entries: readonly string[]): boolean {

@@ -344,7 +344,7 @@ function processes(): Row[] {
     ],
     [
       'counters of all rate limits with `scope: fleet`, one for each route or client in a period',
-      `${count(maxBudgets)}; from half of that on, a few clients find no room`,
+      `${count(maxBudgets)}; above half of that, a few clients may not get a counter`,
       none,
       'further clients are limited per proxy; `easegress_filter_events_total{event="crowded"}`',
     ],

@@ -71,7 +71,7 @@ function convert(node: Structural, path: string): Structural {
   for (const [key, value] of Object.entries(node)) {
     if (kept.has(key)) out[key] = value;
     else if (!dropped.has(key) && key !== 'additionalProperties' && key !== 'filterFields') {
-      throw new Error(`${path}: a structural schema has no place for \`${key}\``);
+      throw new Error(`${path}: a structural schema cannot contain \`${key}\``);
     }
   }
   switch (node['type']) {

@@ -171,7 +171,7 @@ function schemaOf(value: unknown, path: readonly string[], sources: Sources): Js
   if (Array.isArray(value)) return { type: 'array' };
   if (typeof value === 'boolean') return { type: 'boolean' };
   if (typeof value === 'string') return { type: 'string' };
-  if (typeof value !== 'object' || value === null) throw new Error(`values-schema.ts does not say what ${own} may be`);
+  if (typeof value !== 'object' || value === null) throw new Error(`values-schema.ts has no schema for ${own}`);
   if (Object.keys(value).length === 0 || open.has(path.at(-1) ?? '')) return { type: ['object', 'null'] };
   // `global` may contain values of a parent chart.
   const schema = objectSchema(value as Json, path, sources);

@@ -47,7 +47,7 @@ describe('the bill of an image', () => {
 
   it('is refused when the lockfile lacks a package of the bundle', () => {
     const parts = { bundled: ['node_modules/gone'], nodeVersion: '26.1.0', libraries: [] };
-    expect(() => softwareBill(lockfile, parts)).toThrow('the bundle holds node_modules/gone');
+    expect(() => softwareBill(lockfile, parts)).toThrow('the bundle contains node_modules/gone');
   });
 
   it('is the same for the same parts, and another for others', () => {

@@ -81,7 +81,7 @@ function bundledPackages({ packages }: Lockfile, bundled: readonly string[]): Sp
   const found = new Map<string, SpdxPackage>();
   for (const place of bundled) {
     const entry = packages[place];
-    if (entry?.version === undefined) throw new Error(`the bundle holds ${place}, which the lockfile does not have`);
+    if (entry?.version === undefined) throw new Error(`the bundle contains ${place}, which is not in the lockfile`);
     const name = place.slice(place.lastIndexOf('node_modules/') + 'node_modules/'.length);
     const id = `SPDXRef-npm-${plain(`${name}-${entry.version}`)}`;
     if (!found.has(id)) found.set(id, spdxPackage(id, `pkg:npm/${name.replace('@', '%40')}@${entry.version}`, entry));

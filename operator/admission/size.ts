@@ -10,8 +10,7 @@ export function sizeFault(object: unknown, { levels, values }: ObjectBounds = ob
   let level: unknown[] = [object];
   let seen = 1;
   for (let depth = 0; level.length > 0; depth++) {
-    if (depth > levels)
-      return `is nested more than ${levels} levels deep; no field is that deep, so remove what is nested there`;
+    if (depth > levels) return `is nested more than ${levels} levels deep; remove the extra levels`;
     const below: unknown[] = [];
     for (const value of level) {
       if (typeof value !== 'object' || value === null) continue;

@@ -21,7 +21,7 @@ export function checkCache({ memoryCache }: Pool, warn: Warn): void {
   if (maxExpiration !== undefined && durationMs(maxExpiration) < durationMs(expiration)) {
     warn(
       'memoryCache.expiration',
-      `${expiration} is cut to the \`maxExpiration\` of ${maxExpiration}; raise or remove that`,
+      `${expiration} is limited to the \`maxExpiration\` of ${maxExpiration}; raise or remove \`maxExpiration\``,
     );
   }
 }

@@ -17,6 +17,6 @@ export function sizeFinding(
   place: { readonly object: Origin; readonly path: string },
   { what, remedy }: { readonly what: string; readonly remedy: string },
 ): Diagnostic {
-  const message = `${what} has ${bytes} bytes in the form that proxies receive; expected at most ${maxUnitBytes}${closes.unit}; ${remedy}`;
+  const message = `${what} has ${bytes} bytes when compiled; expected at most ${maxUnitBytes}${closes.unit}; ${remedy}`;
   return diagnostic('InvalidField', place.object, place.path, message);
 }

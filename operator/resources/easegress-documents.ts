@@ -32,7 +32,7 @@ const replaced: Readonly<Record<string, string>> = {
   AIGatewayController: 'send requests to the provider with a `Proxy`, and set the API key with a `RequestAdaptor`',
   CustomDataKind: 'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter',
   CustomData: 'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter',
-  HTTPPipeline: 'it is of Easegress 1; write it as a Pipeline',
+  HTTPPipeline: 'this kind is from Easegress 1; write it as a Pipeline',
   WebSocketServer: 'use an HTTPServer and a `Proxy`, which carry WebSockets',
   FilterSpec: 'write it as a Filter, and name it in `filterRef` of a Pipeline',
 };
@@ -45,7 +45,7 @@ export function easegressKind(kind: string): Counterpart | null {
     return { code: 'ForeignKind', message: `Easegress's \`${kind}\` is not needed here: ${needless[kind]}` };
   }
   const instead = registry.test(kind)
-    ? 'list the servers in the pools that name it, or name a Service of Kubernetes in `service`'
+    ? 'list the servers in the pools that name it, or name a Kubernetes Service in `service`'
     : Object.hasOwn(replaced, kind)
       ? replaced[kind]
       : undefined;

@@ -45,7 +45,7 @@ function ofServer(spec: HttpServerSpec): Difference[] {
   // Once is enough: the remedy is the same for all fields.
   if (first !== undefined) {
     const message =
-      'clients are known by the address that connects, and in Easegress by `X-Forwarded-For`, which anyone can write; ' +
+      'the client address is that of the connection, while Easegress uses `X-Forwarded-For`, which anyone can forge; ' +
       'behind a load balancer, list its addresses in `trustedPeers`';
     found.push({ path: first, message });
   }

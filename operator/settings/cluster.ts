@@ -43,7 +43,7 @@ export const clusterFields = {
     .string()
     .transform((text) => text.split(',').filter((account) => account !== ''))
     .refine((accounts) => accounts.every((account) => accountPattern.test(account)), {
-      message: 'ServiceAccounts as namespace/name or namespace/name=fleet, with commas between',
+      message: 'ServiceAccounts as namespace/name or namespace/name=fleet, separated by commas',
     })
     .transform((accounts) => accounts.map(accountOf))
     .prefault('')

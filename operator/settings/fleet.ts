@@ -58,6 +58,6 @@ export function certificateFault(settings: {
   const { namespace: namespaces, defaultCertificate: secret } = settings;
   const [namespace = ''] = secret.split('/');
   if (secret === '' || namespaces.length === 0 || namespaces.includes(namespace)) return null;
-  const message = `a Secret of a namespace that is read; add ${namespace} to --namespace or name one of ${namespaces.join(', ')}`;
+  const message = `a Secret in a watched namespace; add ${namespace} to --namespace or use one of ${namespaces.join(', ')}`;
   return { path: ['defaultCertificate'], message };
 }

@@ -17,7 +17,7 @@ export const publishFields = {
   publishStatusAddress: z
     .string()
     .transform((text) => text.split(',').filter((address) => address !== ''))
-    .refine((addresses) => addresses.every(isAddress), 'addresses and host names with commas between')
+    .refine((addresses) => addresses.every(isAddress), 'addresses and host names, separated by commas')
     .prefault('')
     .describe('addresses to write to the status of Ingresses, comma-separated'),
   publishNodeAddresses: oneOf('true', 'false')

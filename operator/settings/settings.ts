@@ -104,8 +104,7 @@ function sourceFault(settings: {
   if (files !== '') return null;
   return {
     path: ['files'],
-    message:
-      'name the folder or file with manifests, as in --files config/samples, or take those of a cluster with --kubernetes',
+    message: 'set the folder or file with manifests, as in --files config/samples, or read a cluster with --kubernetes',
   };
 }
 

@@ -23,7 +23,7 @@ export const diagnosticCodes = {
   // ── reading ──
   InvalidYaml: {
     severity: 'error',
-    title: 'Not readable as YAML',
+    title: 'Invalid YAML',
     cause: 'The document is not valid YAML, has the same key twice, or was cut off.',
     remedy:
       'Correct the line that the message names. The last readable version of the file is served until the process restarts.',
@@ -57,7 +57,7 @@ export const diagnosticCodes = {
   },
   ForeignKind: {
     severity: 'warning',
-    title: 'Kind of another program',
+    title: 'Kind belongs to another program',
     cause:
       'The document belongs to another API group, such as a Deployment next to its Ingress, or to an Easegress server and is not needed here. It is ignored.',
     remedy: 'No action is needed. To avoid the warning, move the document to another folder.',
@@ -229,7 +229,7 @@ export const diagnosticCodes = {
     severity: 'error',
     title: 'Pipeline is invalid',
     cause: 'A path names a pipeline that was refused.',
-    remedy: 'Correct what the findings of the pipeline name. Until then the path answers 503.',
+    remedy: 'Correct the errors of the pipeline. Until then the path answers 503.',
   },
   GlobalFilterNotFound: {
     severity: 'error',
@@ -252,7 +252,7 @@ export const diagnosticCodes = {
   },
   ServicePortRenamed: {
     severity: 'warning',
-    title: 'Service port has another name',
+    title: 'Service port name does not match',
     cause: 'The Service has no port with this name. Its only port is used instead, because it was probably renamed.',
     remedy:
       'Use the current name or the number of the port. If the Service gets a second port, the path will answer 503.',
@@ -304,7 +304,7 @@ export const diagnosticCodes = {
   ...tenancyDiagnostics,
   PortSettingConflict: {
     severity: 'error',
-    title: 'Port has other settings',
+    title: 'Port settings conflict',
     cause:
       'All servers on a port share its settings. Another HTTPServer, or in a cluster the chart, has set them differently. Until they agree, the server answers 503.',
     remedy: 'Use the same values, or another port.',
@@ -354,7 +354,7 @@ export const diagnosticCodes = {
   },
   AllPathsTaken: {
     severity: 'warning',
-    title: 'Other Ingresses have all paths',
+    title: 'All paths are taken by other Ingresses',
     cause:
       'Older Ingresses have all hosts and paths of this one, so no request reaches its backends. It takes over as soon as they are deleted. Until then its address is published 20 seconds later than that of other Ingresses.',
     remedy: 'Delete the older Ingress that the message names, or use other hosts or paths.',
@@ -460,7 +460,7 @@ export const diagnosticCodes = {
     severity: 'error',
     title: 'Proxy cannot use the object',
     cause: 'The proxy cannot load the configuration that was compiled from the object. It keeps the previous version.',
-    remedy: 'Correct what the message names.',
+    remedy: 'Correct the problem that the message describes.',
   },
 } as const satisfies Record<string, CatalogueEntry>;
 

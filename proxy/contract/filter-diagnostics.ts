@@ -6,7 +6,7 @@ export const filterDiagnostics = {
     title: 'Value of a filter not found',
     cause:
       'A filter refers to a Secret, a ConfigMap or a file that does not exist, cannot be read, or does not have the key.',
-    remedy: 'Create what the message names, or correct the name. Until then the pipeline answers 503.',
+    remedy: 'Create the missing object, file or key, or correct the name. Until then the pipeline answers 503.',
   },
   ValueInvalid: {
     severity: 'error',

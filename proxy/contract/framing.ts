@@ -91,9 +91,7 @@ export class MessageDecoder<T> {
     const parsed = this.schema.safeParse(value);
     if (!parsed.success) {
       const issue = parsed.error.issues[0];
-      throw new FramingError(
-        `message does not fit the protocol: ${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`,
-      );
+      throw new FramingError(`message violates the protocol: ${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`);
     }
     return parsed.data;
   }

@@ -29,8 +29,9 @@ export const nginxDiagnostics = {
   },
   AnnotationOverruled: {
     severity: 'warning',
-    title: 'Another Ingress decides for the host',
-    cause: 'The annotation applies to a whole host, and several Ingresses of the host disagree. The oldest one counts.',
+    title: 'Another Ingress takes precedence for the host',
+    cause:
+      'The annotation applies to a whole host, and several Ingresses of the host disagree. The oldest one takes precedence.',
     remedy: 'Give all Ingresses of the host the same value.',
   },
   CanaryNotServed: {
@@ -45,7 +46,7 @@ export const nginxDiagnostics = {
     severity: 'error',
     title: 'Regular expression is not supported',
     cause:
-      'A path is no regular expression in RE2 syntax. Look-around and back-references cannot be matched in linear time.',
+      'A path is not a valid regular expression in RE2 syntax. Look-around and back-references cannot be matched in linear time.',
     remedy:
       'Write the path without them. To exclude paths, give them longer rules of their own. Until then it answers 503.',
   },

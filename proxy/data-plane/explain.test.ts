@@ -69,7 +69,7 @@ describe('explain', () => {
       'rule/api: is for other hosts',
       'rule/any path 0 (/hello, POST): no path matches',
       'rule/any path 1 (/hello, header X-A): no path matches',
-      'rule/any path 2 (/v1/*): takes it',
+      'rule/any path 2 (/v1/*): selected',
     ]);
   });
 
@@ -87,7 +87,7 @@ describe('explain', () => {
     const owner = ownerUnit('owner/web', listener, { rules: ['rule/gone', 'rule/any'] });
     const answer = explain({ url: 'http://a.test:8080/v1/' }, 0, new Map([...units, ...tableOf([owner])]));
     expect(answer.status).toBe(503);
-    expect(answer.considered[0]).toBe('rule/gone: cannot be had, so its hosts answer 503');
+    expect(answer.considered[0]).toBe('rule/gone: is unavailable, so its hosts answer 503');
   });
 
   it('knows the offset of this proxy’s ports', () => {

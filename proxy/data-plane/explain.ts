@@ -130,7 +130,7 @@ function passedThrough(units: Units, owner: Router | null): Explanation | null {
 /** Methods that all listeners refuse. */
 function refusedAlways({ method, target }: Question): { readonly answer: string; readonly status: number } | null {
   if (method === 'TRACE') return { answer: '405: TRACE is refused everywhere', status: 405 };
-  if (method === 'CONNECT') return { answer: '501: only forward proxies take CONNECT', status: 501 };
+  if (method === 'CONNECT') return { answer: '501: only forward proxies accept CONNECT', status: 501 };
   return target === '*' ? { answer: '204: the gateway itself answers', status: 204 } : null;
 }
 
@@ -154,7 +154,7 @@ function explained(found: Found): Explanation {
   const redirected = refusal === null && found.scheme !== 'https' && !isAcmeChallenge(match.text);
   const redirect = redirected ? (match.path?.redirect ?? null) : null;
   return {
-    answer: redirect === null ? answerOf(refusal, slot?.name ?? null) : `${redirect.status}: the same under https`,
+    answer: redirect === null ? answerOf(refusal, slot?.name ?? null) : `${redirect.status}: redirected to HTTPS`,
     status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
     listener,
     owner: owner.name,
@@ -258,7 +258,7 @@ function consider({ units, owner, match, head, ip }: Found): string[] {
   for (const name of owner.ruleNames) {
     const content = contentOf(units.get(name), 'rule');
     if (content === null) {
-      lines.push(`${name}: cannot be had, so its hosts answer 503`);
+      lines.push(`${name}: is unavailable, so its hosts answer 503`);
       continue;
     }
     const ask = (rule: Rule): ProxyErrorCode | null => compileOwner(owner.name, open, [rule]).route(head, ip, scratch);
@@ -271,7 +271,7 @@ function consider({ units, owner, match, head, ip }: Found): string[] {
       const taken = match.rule?.name === name && match.path?.index === index;
       const code = ask(compileRule(name, { ...content, paths: [path] }, slotOf(units), owner.content.semantics));
       lines.push(
-        `${name} path ${index} (${textOfPath(path)}): ${taken ? 'takes it' : code === null ? 'would match too' : (verdicts[code] ?? code)}`,
+        `${name} path ${index} (${textOfPath(path)}): ${taken ? 'selected' : code === null ? 'would match too' : (verdicts[code] ?? code)}`,
       );
       if (taken && owner.content.semantics === 'ordered') return lines;
     }
@@ -295,7 +295,7 @@ function claimants({ units, routers, owner, head }: Found): string[] {
     alone.set(router);
     if (alone.choose(head.authority) === null) continue;
     lines.push(
-      `${router.name} (${originsOf(units, router.name).join(', ')}): claims the host too, ${owner.name} goes first`,
+      `${router.name} (${originsOf(units, router.name).join(', ')}): also claims the host, but ${owner.name} takes precedence`,
     );
   }
   return cut(lines.toSorted());

@@ -82,7 +82,7 @@ export class PortTls {
     this.untold = 0;
     this.options.log.warn(
       { listener, reason, detail, ...(host === '' ? {} : { host }), client: addressOf(raw), others },
-      'a TLS handshake failed; `others` since the last such line are only counted',
+      'a TLS handshake failed; `others` counts the failures since the previous log line',
     );
   }
 

@@ -83,7 +83,7 @@ export interface ThreadStart {
 export function startPlane(start: ThreadStart, answer: (message: FromThread) => void): DataPlane {
   const log = logTo((level, fields, message) => answer({ type: 'log', level, fields: plain(fields), message }));
   const series = new SeriesPages(start.firstPage);
-  const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'no room for shared counters'));
+  const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
   const cache = new CacheStore(start.cache, start.index);
   const writer = openLog(start.accessLog, series, log);
   const observer = createObserver(series, writer, start.accessLogFormat);
@@ -183,7 +183,7 @@ const shedCells = {
 /** Runs a worker. An uncaught error ends it, and the main thread starts a new one. */
 export function runThread(): void {
   const port = parentPort;
-  if (port === null) throw new Error('a data thread is started by the main thread only');
+  if (port === null) throw new Error('only the main thread can start a data thread');
   const answer = (message: FromThread): void => port.postMessage(message);
   const plane = trimmedAtFirst(startPlane(workerData as ThreadStart, answer));
   const receive = hostDataPlane(plane, answer);

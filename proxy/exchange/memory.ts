@@ -58,7 +58,7 @@ export class PushBody implements Body {
   }
 
   start(sink: BodySink): void {
-    if (this.sink !== null) throw new Error('a body is started once');
+    if (this.sink !== null) throw new Error('a body can only be started once');
     this.sink = sink;
     this.flush();
   }
@@ -244,7 +244,7 @@ class MemoryExchange implements Exchange, BodySink {
       body?.cancel(this.lost);
       return;
     }
-    if (this.phase !== 'waiting') throw new Error('the exchange has been answered');
+    if (this.phase !== 'waiting') throw new Error('the exchange already has a response');
     this.phase = 'responding';
     const bodiless = this.head.method === 'HEAD' || head.status === 204 || head.status === 304;
     this.client.begin(framed(head, bodiless ? null : body), body);
@@ -259,7 +259,7 @@ class MemoryExchange implements Exchange, BodySink {
 
   abort(cause: ProxyError): void {
     if (this.lost !== null) return;
-    if (this.phase !== 'waiting') throw new Error('the exchange has been answered');
+    if (this.phase !== 'waiting') throw new Error('the exchange already has a response');
     this.error(cause);
   }
 

@@ -43,7 +43,7 @@ export class TeeBody extends BodyRelay {
   override cancel(cause: ProxyError | null): void {
     if (this.over) return;
     super.cancel(cause);
-    this.follower.fail(cause ?? new ProxyError('Internal', 'the first reader of the body has left'));
+    this.follower.fail(cause ?? new ProxyError('Internal', 'the first reader of the body has stopped reading'));
   }
 }
 

@@ -388,7 +388,7 @@ export class ClientConnection implements WriteOwner {
       if (event === parseEvent.end && reset && parser.length < 0)
         exchange.fail(new ProxyError('UpstreamReset', 'ECONNRESET'));
       else if (event === parseEvent.end) this.complete(exchange, true);
-      else if (untouched) exchange.fail(exchange.lost('closed before it answered'));
+      else if (untouched) exchange.fail(exchange.lost('closed the connection before responding'));
       else if (exchange.headSeen)
         exchange.fail(new ProxyError('UpstreamReset', 'connection closed before the end of the response body'));
       else exchange.fail(new ProxyError('UpstreamProtocol', 'connection closed before the end of the response head'));

@@ -41,7 +41,7 @@ export class RequestBody implements Body {
   }
 
   start(sink: BodySink): void {
-    if (this.sink !== null) throw new Error('a body is started once');
+    if (this.sink !== null) throw new Error('a body can only be started once');
     this.sink = sink;
     if (this.failure !== null) sink.error(this.failure);
     else if (!this.closed && !this.paused) this.source.onWanted(this);

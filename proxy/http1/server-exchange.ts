@@ -120,14 +120,14 @@ export class ServerExchange implements Exchange, BodySink {
       body?.cancel(this.failure);
       return;
     }
-    if (this.phase !== exchangePhase.waiting) throw new Error('the exchange has been answered');
+    if (this.phase !== exchangePhase.waiting) throw new Error('the exchange already has a response');
     if (head.status < 200) this.switchProtocols(head, body);
     else this.answer(head, body);
   }
 
   abort(cause: ProxyError): void {
     if (this.phase === exchangePhase.gone) return;
-    if (this.phase !== exchangePhase.waiting) throw new Error('the exchange has been answered');
+    if (this.phase !== exchangePhase.waiting) throw new Error('the exchange already has a response');
     this.break(cause);
   }
 

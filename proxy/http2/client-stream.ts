@@ -162,7 +162,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
       this.owner.fault(
         this,
         errorCode.protocolError,
-        this.headSeen ? 'more DATA than the head allows' : 'DATA before a head',
+        this.headSeen ? 'more DATA than the response headers allow' : 'DATA before a head',
       );
       return;
     }

@@ -141,7 +141,7 @@ export class Http2ClientConnection implements ConnectionRole {
     this.connection?.sweep(now, now);
     if (this.pongDeadline !== 0 && now > this.pongDeadline) {
       this.pongDeadline = Infinity;
-      const cause = `nothing came for ${pongMs} ms, not even behind a PING`;
+      const cause = `no data and no response to a PING for ${pongMs} ms`;
       if (this.connection?.askedAt !== 0) {
         this.connection?.destroy(new ProxyError('UpstreamTimeout', cause, { retry: 'idempotent' }));
       }
@@ -155,7 +155,7 @@ export class Http2ClientConnection implements ConnectionRole {
   // ── the connection tells ──────────────────────────────────────────────────────────────────────────────────────
 
   open(): void {
-    this.connection?.fail(errorCode.protocolError, 'a server opens no streams');
+    this.connection?.fail(errorCode.protocolError, 'a server must not open streams');
   }
 
   left(): void {

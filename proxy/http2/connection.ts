@@ -208,7 +208,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
 
   /** Called for a frame without any effect on requests. */
   idle(): void {
-    if (!this.patience.idle()) this.calm('too many frames without use');
+    if (!this.patience.idle()) this.calm('too many frames without effect');
   }
 
   countReply(): void {
@@ -246,7 +246,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   fault(stream: Stream, code: number, text: string): void {
     this.reset(stream, code);
     stream.onGone(new ProxyError(this.role.server ? 'BadRequest' : 'UpstreamProtocol', text));
-    if (!this.patience.reset()) this.calm('too many faulty streams');
+    if (!this.patience.reset()) this.calm('too many invalid streams');
   }
 
   ended(stream: Stream): void {
@@ -316,12 +316,12 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
       return false;
     }
     if (this.writeDeadline !== 0 && hurried > this.writeDeadline) {
-      this.destroy(this.lost('the peer takes no bytes'));
+      this.destroy(this.lost('the peer stopped reading'));
       return true;
     }
     if (this.over) return false;
     if (this.frameDeadline !== 0 && now > this.frameDeadline) {
-      this.fail(errorCode.cancel, 'a frame is too slow');
+      this.fail(errorCode.cancel, 'a frame arrives too slowly');
       return false;
     }
     let stalled = false;
@@ -357,9 +357,9 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   private onStall(stream: Stream): void {
     let others = false;
     for (const each of this.streams.values()) if (each.stallDeadline === 0) others = true;
-    if (!others || this.sender.starved) return this.calm('no window is opened');
+    if (!others || this.sender.starved) return this.calm('flow control has stalled the connection');
     this.reset(stream, errorCode.cancel);
-    stream.onGone(this.lost('a window is not opened'));
+    stream.onGone(this.lost('flow control has stalled the stream'));
   }
 
   /** Sends the first GOAWAY of a graceful shutdown. New streams of the peer are still accepted. */
@@ -415,7 +415,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
 
   /** `cause` is null if nothing is lost. */
   destroy(cause: ProxyError | null): void {
-    this.cut(cause ?? 'the connection is lost', cause !== null);
+    this.cut(cause ?? 'the connection was lost', cause !== null);
   }
 
   /** Only creates the error, with its stack trace, if streams are open, which is rare. */
@@ -443,11 +443,11 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   inputEnded(): void {
     // HTTP/2 has no half-closed connections.
     if (this.over) this.socket.end();
-    else this.cut('the peer has gone', true);
+    else this.cut('the peer closed the connection', true);
   }
 
   closed(): void {
-    this.cut('the peer has gone', true);
+    this.cut('the peer closed the connection', true);
     this.role.closed();
   }
 }

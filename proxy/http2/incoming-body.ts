@@ -59,7 +59,7 @@ export class IncomingBody implements Body {
   }
 
   start(sink: BodySink): void {
-    if (this.sink !== null) throw new Error('a body is started once');
+    if (this.sink !== null) throw new Error('a body can only be started once');
     this.sink = sink;
     if (this.failure !== null) sink.error(this.failure);
     else if (this.wanted) this.goOn();

@@ -94,7 +94,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
       body?.cancel(this.failure);
       return;
     }
-    if (this.phase !== phase.waiting) throw new Error('the exchange has been answered');
+    if (this.phase !== phase.waiting) throw new Error('the exchange already has a response');
     const { status } = head;
     const headOnly = status === 304 || this.head.method === 'HEAD';
     const bodiless = headOnly || status === 204;
@@ -125,7 +125,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
 
   abort(cause: ProxyError): void {
     if (this.phase === phase.gone) return;
-    if (this.phase !== phase.waiting) throw new Error('the exchange has been answered');
+    if (this.phase !== phase.waiting) throw new Error('the exchange already has a response');
     this.break(cause);
   }
 

@@ -175,7 +175,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   private secure(content: TlsContent): void {
     const { tls } = this.options;
-    if (tls === undefined) throw new Error('the listener was opened without what TLS needs');
+    if (tls === undefined) throw new Error('the listener was opened without TLS settings');
     this.acceptor ??= new TlsDispatcher(content, tls, this, this.options.hostTls);
     this.acceptor.setDefault(content.defaultCertificate);
   }

@@ -132,7 +132,7 @@ describe('the admin pages', () => {
     };
     const { port, debugPort } = await start(0, make);
     admin?.debug('x', () => make() ?? 'x');
-    const failed = { status: 500, body: 'this page cannot be made: broken\n' };
+    const failed = { status: 500, body: 'cannot render this page: broken\n' };
     for (let twice = 0; twice < 2; twice++) {
       expect(await get(port, '/metrics')).toEqual(failed);
       expect(await get(debugPort, '/debug/x')).toEqual(failed);

@@ -75,7 +75,7 @@ class PageFaults {
   failed(page: string, error: unknown): string {
     if (!this.failing.has(page)) this.log.error({ err: error, page }, 'cannot create a page');
     this.failing.add(page);
-    return `this page cannot be made: ${error instanceof Error ? error.message : String(error)}\n`;
+    return `cannot render this page: ${error instanceof Error ? error.message : String(error)}\n`;
   }
 }
 
@@ -163,7 +163,9 @@ async function openDebug(
   server.addHook('onRequest', async (request, reply) => {
     const { origin, 'sec-fetch-site': site } = request.headers;
     if (!loopbackHosts.has(request.hostname) || origin !== undefined || site === 'cross-site' || site === 'same-site') {
-      await reply.code(403).send('only by a loopback address\n');
+      await reply
+        .code(403)
+        .send('this port only accepts requests to a loopback address, and none from other websites\n');
     }
   });
   server.get('/debug', () => [...pages.keys()].map((name) => `/debug/${name}`));

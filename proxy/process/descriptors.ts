@@ -68,7 +68,10 @@ export function clientsFor(descriptors: number, threads: number, log: Log): numb
   const shared = descriptors - ownDescriptors - perThread * threads;
   const clients = Math.max(fewestClients, shared - Math.min(Math.ceil(shared / 2), mostForOrigins));
   if (descriptors < fewDescriptors) {
-    log.warn({ descriptors, clients }, 'few file descriptors: they allow `clients` connections; raise `ulimit -n`');
+    log.warn(
+      { descriptors, clients },
+      'the file descriptor limit is low and restricts connections to `clients`; raise `ulimit -n`',
+    );
   }
   return clients;
 }

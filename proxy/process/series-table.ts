@@ -27,7 +27,10 @@ export interface EventFamily {
 }
 
 const eventMetrics = {
-  filter: { name: 'easegress_filter_events_total', help: 'Events that filters count; their READMEs say which.' },
+  filter: {
+    name: 'easegress_filter_events_total',
+    help: 'Events counted by filters. The README of each filter lists its events.',
+  },
   upstream: { name: 'easegress_upstream_events_total', help: 'Events of upstream policies, such as retries.' },
 } as const;
 

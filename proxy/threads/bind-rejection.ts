@@ -13,7 +13,7 @@ export function bindRejection(unit: Unit<'listener'>, address: BindAddress, erro
     case 'EADDRINUSE':
       return inUse(unit, address);
     case 'EACCES':
-      return rejectionOf(unit, 'PortNotPermitted', `this process has no right to listen on ${where}`);
+      return rejectionOf(unit, 'PortNotPermitted', `this process is not permitted to listen on ${where}`);
     case 'EADDRNOTAVAIL':
       return rejectionOf(unit, 'PortNotPermitted', `${address.host} is not an address of this machine`);
     default: {
@@ -24,7 +24,7 @@ export function bindRejection(unit: Unit<'listener'>, address: BindAddress, erro
 }
 
 export function inUse(unit: Unit<'listener'>, { host, port }: BindAddress): Rejection {
-  const message = `another process listens on ${addressText(host, port)}; end it, or use another port`;
+  const message = `another process listens on ${addressText(host, port)}; stop it, or use another port`;
   return rejectionOf(unit, 'PortInUse', message);
 }
 

@@ -49,7 +49,7 @@ describe('a proxy with few file descriptors', () => {
     const lines = (text: string): number => log.split(text).length - 1;
     await until(async () => (await status(`http://127.0.0.1:${admin}/readyz`)) === 200);
     await until(async () => (await status(`http://127.0.0.1:${port}/good`)) === 200);
-    expect(lines('few file descriptors')).toBe(1);
+    expect(lines('file descriptor limit is low')).toBe(1);
 
     const early = rest.use(new RawClient(port));
     await early.send(get('/good', 'a.test')).untilReceived('200 OK');

@@ -40,7 +40,7 @@ const faults: readonly (readonly [string, Act, number, string, RegExp, 'connecti
     (peer) => peer.headers(2, ok),
     502,
     'UpstreamProtocol',
-    /a server opens no streams|idle|PROTOCOL/,
+    /a server must not open streams|idle|PROTOCOL/,
     'connection',
   ],
   ['DATA on an idle stream', (peer) => peer.data(9, 'x'), 502, 'UpstreamProtocol', /idle stream/, 'connection'],
@@ -158,13 +158,20 @@ const faults: readonly (readonly [string, Act, number, string, RegExp, 'connecti
     (peer) => peer.frame(frameType.goaway, 0, 0, Buffer.concat([number(1), number(2)])).socket.end(),
     503,
     'UpstreamReset',
-    /the peer has gone/,
+    /the peer closed the connection/,
     'connection',
   ],
   ['RST_STREAM', (peer) => peer.reset(1, errorCode.internalError), 503, 'UpstreamReset', /INTERNAL_ERROR/, 'stream'],
   ['RST_STREAM on an idle stream', (peer) => peer.reset(9), 502, 'UpstreamProtocol', /PROTOCOL_ERROR/, 'connection'],
-  ['its end', (peer) => peer.socket.end(), 503, 'UpstreamReset', /the peer has gone/, 'connection'],
-  ['its reset', (peer) => peer.socket.resetAndDestroy(), 503, 'UpstreamReset', /the peer has gone/, 'connection'],
+  ['its end', (peer) => peer.socket.end(), 503, 'UpstreamReset', /the peer closed the connection/, 'connection'],
+  [
+    'its reset',
+    (peer) => peer.socket.resetAndDestroy(),
+    503,
+    'UpstreamReset',
+    /the peer closed the connection/,
+    'connection',
+  ],
 ];
 
 /** A field of 3 KB, put into the table, and 2,000 times its index. */

@@ -99,7 +99,7 @@ describe('a port', () => {
       for await (const line of createInterface({ input: child.stderr })) {
         if (!line.includes('HTTPServer default/low')) continue;
         expect(line).toContain('not programmed (PortNotPermitted)');
-        expect(line).toContain('spec.port: this process has no right to listen on 127.0.0.1:81');
+        expect(line).toContain('spec.port: this process is not permitted to listen on 127.0.0.1:81');
         break;
       }
       expect((await ask(port, get('/'))).body).toBe('good');

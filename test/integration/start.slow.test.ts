@@ -128,7 +128,7 @@ describe('npm start', () => {
       await writeFile(join(dir, 'web.yaml'), manifests(port, 1, '/'));
       const running = start({ files: dir, echoPorts: [0], print: () => {} }, new AbortController().signal);
       await expect(running).rejects.toThrow(StartFault);
-      await expect(running).rejects.toThrow(`port ${port} is in use: proxy 1 would listen on it; end the process`);
+      await expect(running).rejects.toThrow(`port ${port} is in use: proxy 1 would listen on it; stop the process`);
     } finally {
       taken.close();
     }
