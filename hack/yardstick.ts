@@ -24,12 +24,18 @@ const golden = tracked.filter((file) => file.startsWith('operator/compile/testda
 const kindAsText = new RegExp(`'(${[...filters.keys()].join('|')})'`);
 /** This file names what it looks for. */
 const others = all.filter(({ file }) => file !== 'hack/yardstick.ts');
-const shared = product.filter(({ file }) => !file.startsWith('proxy/filters/'));
+/** Adapters translate other dialects into filters, so they have to name kinds. */
+const adapters = ['operator/nginx/', 'operator/compile/ingress/', 'operator/resources/easegress-documents.ts'];
+/** These name the resilience policy `RateLimiter`, not the filter. */
+const policyFiles = ['operator/resources/resilience.ts', 'operator/compile/policies.ts'];
+const shared = product.filter(
+  ({ file }) => !['proxy/filters/', ...adapters, ...policyFiles].some((place) => file.startsWith(place)),
+);
 
 /** Questions that a test answers: this only sees that it is there. */
 const shownByTests = [
   [
-    '9 a rejection ends on the object',
+    '9 a rejection shows on the object',
     'test/integration/bad-objects.test.ts',
     'what the proxy refuses is told on the object',
   ],
@@ -38,20 +44,20 @@ const shownByTests = [
     'operator/status/conditions.test.ts',
     'a reason cannot stand where a type is meant',
   ],
-  ['11 a proxy lives without operator', 'test/cluster/alone.test.ts', 'without operators and without an API server'],
+  ['11 a proxy runs without operator', 'test/cluster/alone.test.ts', 'without operators and without an API server'],
   ['12 only status needs the leader', 'test/cluster/rollouts.test.ts', 'while the leading operator is killed'],
   ['16 CRDs, docs, chart follow schemas', 'hack/check.ts', "'generated'"],
   [
-    '16 roles are what is used',
+    '16 roles match what is used',
     'test/apiserver/rbac.slow.test.ts',
     'is refused nothing with the rights that the chart gives it',
   ],
   [
-    '17 an unknown field is told',
+    '17 an unknown field is reported',
     'test/integration/bad-objects.test.ts',
     'an unknown field: a warning with its path and the nearest name',
   ],
-  ['26 what it thinks can be seen', 'operator/commands/commands.test.ts', 'prints the units of what can be compiled'],
+  ['26 its state can be inspected', 'operator/commands/commands.test.ts', 'prints the units of what can be compiled'],
 ] as const;
 
 const perFilter = tracked.filter((file) => file.startsWith('proxy/filters/mock/')).length;
@@ -63,7 +69,7 @@ row('function lines, median / p90 / max', functionLengths());
 row('4 comment share', `${percent(product.flatMap(({ lines }) => lines))} % (10 to 25)`);
 row('5 golden cases, lines', `${new Set(golden.map(({ file }) => path.dirname(file))).size}, ${count(golden)}`);
 for (const [question, file, title] of shownByTests) row(question, shown(file, title));
-row('15 filters with schema / that run', `${filterSchemas.size} / ${filters.size}`);
+row('15 filters with schema / with code', `${filterSchemas.size} / ${filters.size}`);
 row('15 kinds that the reference lacks', list(undocumented()));
 row('19 boundaries with a fixture', String(fixtures()));
 row(
@@ -74,7 +80,7 @@ row(
   '28 suppressions without reason',
   list(places(others, /oxlint-disable(?!.* -- )|@ts-(ignore|nocheck|expect-error)\s*$/)),
 );
-row('28 open ends', list(places(all, /\b(TO[D]O|FIX[M]E)\b/)));
+row('28 unfinished work', list(places(all, /\b(TO[D]O|FIX[M]E)\b/)));
 
 function row(name: string, value: string): void {
   console.log(`${name.padEnd(36)}${value}`);

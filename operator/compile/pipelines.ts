@@ -5,7 +5,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { PoolUse } from '#proxy/contract/filter-schema.ts';
 import type { PipelineContent } from '#proxy/contract/units.ts';
-import { filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
+import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline.ts';
@@ -129,7 +129,7 @@ export const globalFilterStateCell: CellKind<GlobalFilterState> = {
 };
 
 // A `backendPool` is defined as a pipeline with one filter of this kind.
-const poolFilter = { name: 'proxy', kind: 'Proxy' } as const;
+const poolFilter = { name: 'proxy', kind: backendPoolFilter.kind } as const;
 const generatedPrefix = 'GENERATED-';
 
 /** The pipeline of the `backendPool` at `path`. `place`: `<ruleIndex>-<pathIndex>`. */
@@ -144,7 +144,7 @@ export function poolPipeline(
     name: poolFilter.name,
     kind: poolFilter.kind,
     filterRef: null,
-    spec: filterSchemas.get(poolFilter.kind)?.spec.parse({ pools: [pool] }) ?? {},
+    spec: backendPoolFilter.spec.parse({ pools: [pool] }),
   };
   const compiled = compilePipeline(read, {
     spec: pipelineOf(entry),
@@ -174,7 +174,7 @@ function poolSpecOf(fields: Readonly<Record<string, unknown>>): NonNullable<Filt
   const id = JSON.stringify(fields);
   const known = poolSpecs.get(id);
   if (known !== undefined) return known;
-  const spec = filterSchemas.get(poolFilter.kind)?.spec.parse({ pools: [fields] }) ?? {};
+  const spec = backendPoolFilter.spec.parse({ pools: [fields] });
   const [oldest] = poolSpecs.keys();
   if (poolSpecs.size >= mostPoolSpecs && oldest !== undefined) poolSpecs.delete(oldest);
   poolSpecs.set(id, spec);

@@ -5,7 +5,7 @@ import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { rateOf, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
-import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
+import { policyFields, type ResiliencePolicy } from '#operator/resources/resilience.ts';
 import type { Place } from './references.ts';
 
 type Kind = ResiliencePolicy['kind'];
@@ -16,12 +16,12 @@ export function policiesOf(
   pool: Pool,
   policies: readonly ResiliencePolicy[],
 ): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit' | 'rate'> {
-  const named = <K extends Kind>(kind: K, name: string | undefined): PolicyOf<K> | undefined =>
-    policyNamed(policies, kind, name);
-  const retry = named('Retry', pool.retryPolicy);
-  const breaker = named('CircuitBreaker', pool.circuitBreakerPolicy);
-  const rate = named('RateLimiter', pool.rateLimiterPolicy);
-  const limiter = named('TimeLimiter', pool.timeLimiterPolicy);
+  const named = <K extends Kind>(kind: K): PolicyOf<K> | undefined =>
+    policyNamed(policies, kind, pool[policyFields[kind]]);
+  const retry = named('Retry');
+  const breaker = named('CircuitBreaker');
+  const rate = named('RateLimiter');
+  const limiter = named('TimeLimiter');
   const timeLimit = limiter === undefined ? 0 : durationMs(limiter.timeoutDuration);
   // Pools of GRPCProxy have no such field.
   const { failureCodes: codes = [] } = pool as Partial<Pool>;

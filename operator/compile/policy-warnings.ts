@@ -5,7 +5,7 @@ import type { PoolUse } from '#proxy/contract/filter-schema.ts';
 import type { Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
+import { policyFields, type ResiliencePolicy } from '#operator/resources/resilience.ts';
 import { policyNamed } from './policies.ts';
 import type { Place } from './references.ts';
 
@@ -40,7 +40,7 @@ function* ofName(
   pools: readonly (readonly PoolUse[] | null)[],
 ): Generator<Warning> {
   const { kind, name } = policy;
-  const field = `${kind.charAt(0).toLowerCase()}${kind.slice(1)}Policy`;
+  const field = policyFields[kind];
   if (policyNamed(policies, kind, name) !== policy) {
     yield [
       'PolicyConflict',

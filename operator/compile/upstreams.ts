@@ -7,7 +7,7 @@ import type { FilterSchema, PoolUse } from '#proxy/contract/filter-schema.ts';
 import { asHttp, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
-import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
+import { policyFields, type ResiliencePolicy } from '#operator/resources/resilience.ts';
 import { balancingOf, type Warn } from './balancing.ts';
 import { checkCache } from './cache-findings.ts';
 import { emit, type Source } from './emit.ts';
@@ -233,13 +233,8 @@ function insecureFinding({ spec, place }: PooledFilter): Diagnostic[] {
 
 function policyFindings({ policies, place }: PooledFilter, use: PoolUse): Diagnostic[] {
   const pool = use.pool as Pool;
-  const wanted = [
-    ['retryPolicy', 'Retry', pool.retryPolicy ?? ''],
-    ['circuitBreakerPolicy', 'CircuitBreaker', pool.circuitBreakerPolicy ?? ''],
-    ['timeLimiterPolicy', 'TimeLimiter', pool.timeLimiterPolicy ?? ''],
-    ['rateLimiterPolicy', 'RateLimiter', pool.rateLimiterPolicy ?? ''],
-  ] as const;
-  return wanted.flatMap(([field, kind, name]) => {
+  return Object.entries(policyFields).flatMap(([kind, field]) => {
+    const name = pool[field] ?? '';
     if (name === '' || policies.some((policy) => policy.name === name && policy.kind === kind)) return [];
     const other = policies.find((policy) => policy.name === name);
     const why = other === undefined ? 'is not a policy of this pipeline' : `is a ${other.kind}, not a ${kind}`;

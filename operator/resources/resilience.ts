@@ -83,3 +83,11 @@ export const policySchema = z
   .meta({ description: 'A resilience policy.' });
 
 export type ResiliencePolicy = z.infer<typeof policySchema>;
+
+/** The field of a pool that names a policy of each kind. */
+export const policyFields = {
+  Retry: 'retryPolicy',
+  CircuitBreaker: 'circuitBreakerPolicy',
+  TimeLimiter: 'timeLimiterPolicy',
+  RateLimiter: 'rateLimiterPolicy',
+} as const satisfies Record<ResiliencePolicy['kind'], string>;

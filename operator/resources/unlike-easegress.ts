@@ -1,7 +1,7 @@
 // Reports where an object in Easegress format behaves differently here. Objects in Kubernetes format are skipped, since
 // their authors do not expect Easegress's behaviour. Rejected and ineffective fields have their own findings.
 
-import { filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
+import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { type FieldPath, formatPath, splitPath } from './finding.ts';
 import type { HttpServerSpec } from './http-server.ts';
 import type { RawObject } from './object.ts';
@@ -57,9 +57,9 @@ function ofServer(spec: HttpServerSpec): Difference[] {
   return found;
 }
 
-/** A pool in place of a pipeline is that of a Proxy. */
+/** A `backendPool` differs in the same ways as the pool of the filter that it becomes. */
 function ofPool(pool: Pool, at: FieldPath): Difference[] {
-  const found = filterSchemas.get('Proxy')?.unlikeEasegress?.({ pools: [pool] }) ?? [];
+  const found = backendPoolFilter.unlikeEasegress?.({ pools: [pool] }) ?? [];
   return found.map(([path, message]) => {
     return { path: formatPath([...at, 'backendPool', ...splitPath(path).slice(2)]), message };
   });

@@ -53,6 +53,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly identifies?: true;
   /** Finds the pools of a valid spec; compile turns each into an upstream unit and empties its place. */
   readonly pools?: (spec: z.infer<S>) => PoolUse[];
+  /** The `backendPool` of a path and the backend of an Ingress become a filter of this kind. Exactly one kind sets it. */
+  readonly servesBackendPools?: true;
   /**
    * It runs a module that people have written. Only the module knows its results, so compile allows any in `jumpIf`, and
    * proxies check them when they have loaded it.

@@ -92,4 +92,13 @@ const list = [
 /** By kind. */
 export const filterSchemas: ReadonlyMap<string, FilterSchema> = new Map(list.map((schema) => [schema.kind, schema]));
 
+/** The kind of filter that a pool without a pipeline becomes. */
+export const backendPoolFilter: FilterSchema = findBackendPoolFilter();
+
+function findBackendPoolFilter(): FilterSchema {
+  const [only, ...others] = list.filter((schema) => schema.servesBackendPools === true);
+  if (only === undefined || others.length > 0) throw new Error('exactly one filter must set `servesBackendPools`');
+  return only;
+}
+
 export { checkRate, rateFields, rateOf } from './rate-schema.ts';

@@ -59,6 +59,7 @@ export const proxySchema = defineFilterSchema({
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited'],
   status: 'stable',
   untrusted: 'yes',
+  servesBackendPools: true,
   since: '0.1.0',
   inactive: inactiveFields(spec),
   events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped', ...cacheEvents],
