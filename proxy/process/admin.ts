@@ -73,7 +73,7 @@ class PageFaults {
 
   /** Returns what is answered with 500. */
   failed(page: string, error: unknown): string {
-    if (!this.failing.has(page)) this.log.error({ err: error, page }, 'cannot create a page');
+    if (!this.failing.has(page)) this.log.error({ err: error, page }, 'cannot render a page');
     this.failing.add(page);
     return `cannot render this page: ${error instanceof Error ? error.message : String(error)}\n`;
   }

@@ -6,7 +6,7 @@ import type { Log } from './log.ts';
 /** `end` ends the process. */
 export function logFaults(log: Log, end: () => void): Disposable {
   const printers = process.listeners('warning');
-  const warned = (warning: Error): void => log.warn({ err: warning }, 'Node warns');
+  const warned = (warning: Error): void => log.warn({ err: warning }, 'warning from Node.js');
   const failed = (error: unknown): void => {
     log.error({ err: error }, 'exiting because of an internal error');
     end();
