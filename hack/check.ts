@@ -1,4 +1,4 @@
-// `npm run check`: everything that judges the tree without running the product, side by side.
+// `npm run check`: runs all static checks in parallel.
 
 import { spawn, execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { checkTree } from './boundaries/boundaries.ts';
 const root = path.join(import.meta.dirname, '..');
 
 const steps: readonly (readonly [name: string, command: string, ...args: string[]])[] = [
-  // Keeps what it found, so that the next run only checks what has changed.
+  // Incremental, so that the next run only checks what has changed.
   ['types', 'tsc', '-p', '.', '--incremental', '--tsBuildInfoFile', 'node_modules/.cache/tsc'],
   ['lint', 'oxlint', '--type-aware', '--deny-warnings'],
   ['format', 'oxfmt', '--check', '.'],

@@ -18,7 +18,7 @@ const pages = [
 const place = /(?<![\w./-])((?:operator|proxy|hack|test|config|crds)\/[\w./-]*\w)/g;
 
 describe.each(pages)('%s', (page) => {
-  // Shell blocks make files of their own; they are run, not read.
+  // Shell blocks create their own files, and other tests run them.
   const text = readFileSync(path.join(root, page), 'utf8').replaceAll(/^```sh[^]*?^```$/gm, '');
 
   it('names only files and folders that are there', () => {
@@ -68,7 +68,7 @@ describe('metrics that pages and alerts name', () => {
       .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
       .map((file) => readFileSync(path.join(root, file), 'utf8'))
       .join('');
-    // Those of requests are made of a family and what is counted of it.
+    // The names of request metrics consist of a family and a suffix.
     const parts = /^(easegress_[a-z]+)(_[a-z_]+)$/;
     const isThere = (name: string): boolean => {
       const [, family = '', counted = ''] = parts.exec(name) ?? [];

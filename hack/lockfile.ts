@@ -1,7 +1,6 @@
-// Judges the lockfile. No native addon and no install script may reach a user: neither among the packages whose code
-// the bundle holds nor among dependencies, which npm installs beside it. And every package that another one names is
-// there, also those for other platforms: with one missing `npm ci` refuses the whole file, on a fresh machine only (npm
-// drops a version of an optional package that its registry lacks without a word).
+// Checks the lockfile. No bundled package or runtime dependency may have a native addon or an install script. Every
+// package that another one depends on must be listed, including those for other platforms. npm silently drops an
+// optional package that its registry lacks, and `npm ci` then rejects the lockfile, but only on a fresh machine.
 
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -19,7 +18,7 @@ interface LockedPackage {
 
 type Packages = Readonly<Record<string, LockedPackage>>;
 
-/** Findings about the packages of a lockfile (its parsed JSON). `bundled` are places in it. */
+/** Checks the packages of a parsed lockfile. `bundled` contains lockfile paths. */
 export function checkLockfile({ packages }: { packages: Packages }, bundled: readonly string[]): string[] {
   return Object.entries(packages).flatMap(([place, entry]) => {
     const problems = missing(packages, place, entry);
@@ -41,7 +40,7 @@ function missing(packages: Packages, place: string, entry: LockedPackage): strin
     .map((name) => `${place || 'package.json'}: lacks ${name}`);
 }
 
-/** As Node looks a package up: beside the one that names it, then outwards. */
+/** Resolves as Node does: next to the dependent package first, then upwards. */
 function isFound(packages: Packages, place: string, name: string): boolean {
   for (let at = place; ; at = at.slice(0, Math.max(0, at.lastIndexOf('/node_modules/')))) {
     if (packages[`${at === '' ? '' : `${at}/`}node_modules/${name}`] !== undefined) return true;

@@ -4,8 +4,8 @@
 //
 //   npm run mutants [-- PART OF A NAME OR FILE] [--after-tests]
 //
-// after-tests: the tests were green on this tree just now. A mutant whose text or test has moved is reported first and
-// fails the run; refactoring changes the mutants when it is done, not with every step.
+// --after-tests: the tests have just passed on this tree. A mutant whose text or test has moved is reported first and
+// fails the run. Update the mutants at the end of a refactoring, not at every step.
 
 import { spawn } from 'node:child_process';
 import {
@@ -36,17 +36,17 @@ interface Mutant {
 type Verdict = { readonly caught: boolean; readonly reason: string };
 interface Run {
   readonly passed: boolean;
-  /** Its end. */
+  /** The end of the output. */
   readonly output: string;
 }
 
 const root = path.join(import.meta.dirname, '..');
-/** More than there are cores: what tests do most is wait. */
+/** More than the number of cores, because tests mostly wait. */
 const lanes = 4;
 const oneLimitMs = 240_000;
-/** For a test that hangs under its mutant; without it each is many times quicker. */
+/** Stops a test that hangs under its mutant. Normal runs are many times faster. */
 const hangingMs = { unit: 10_000, others: 30_000 };
-/** All the tests that mutants name, once, on a machine that may be busy. */
+/** Timeout for one run of all tests that mutants name, on a busy machine. */
 const allLimitMs = 1_200_000;
 
 const { values, positionals } = parseArgs({
@@ -69,7 +69,7 @@ try {
   if (!values['after-tests']) await demandGreen([...new Set(mutants.map((mutant) => mutant.test))]);
   const queue = [...mutants];
   missed = (await Promise.all(trees.map((tree) => work(tree, queue)))).flat();
-  // On a busy machine a flood may be over before it does harm: these have a tree and the machine to themselves.
+  // On a busy machine a flood may end before it has any effect, so these mutants run alone.
   if (missed.length > 0) missed = await work(trees[0] ?? '', [...missed]);
   console.log(`${mutants.length - missed.length} of ${mutants.length} caught, ${moved.length} moved`);
 } finally {
@@ -147,9 +147,9 @@ function runTests(tree: string, tests: readonly string[], limitMs: number): Prom
     child.once('error', reject);
     child.once('exit', (code) => {
       clearTimeout(timer);
-      // What a test under its mutant could not end: a gateway that no longer heeds its signals.
+      // Stops what the test left behind, such as a gateway that ignores signals because of the mutant.
       endGroup(child.pid);
-      // Not its `close`: somebody outside the group may keep the pipe. What it wrote last is still on its way.
+      // Do not wait for `close`: a process outside the group may hold the pipe. The last output is still in transit.
       setTimeout(() => resolve({ passed: code === 0, output }), 50);
     });
   });
@@ -160,6 +160,6 @@ function endGroup(leader: number | undefined): void {
   try {
     process.kill(-leader, 'SIGKILL');
   } catch {
-    // Nobody is left in it.
+    // The process group is already empty.
   }
 }

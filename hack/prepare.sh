@@ -3,11 +3,11 @@
 # or from a folder has the command. npm also runs it at the end of `npm ci` in a clone, where there is nothing to do.
 set -eu
 [ -n "${npm_package_resolved:-}" ] || exit 0
-# The installation of what the build needs, inside one from git.
+# This is the nested installation of build dependencies during an installation from git.
 [ -z "${_PACOTE_NO_PREPARE_:-}" ] || exit 0
 
-# `npm install --global` of a git address runs that inner installation as a global one, too: it brings nothing that the
-# build needs, and where npm is about to unpack the package it leaves a link to this clone.
+# `npm install --global` of a git URL also runs the nested installation globally. That installs no build dependencies,
+# and leaves a link to this clone where npm is about to unpack the package.
 place=${npm_config_global_prefix:-}/lib/node_modules/easegress
 if [ "${npm_config_global:-}" = true ] && [ -L "$place" ] && [ "$(readlink -f "$place")" = "$(pwd -P)" ]; then
   rm "$place"

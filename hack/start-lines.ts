@@ -31,7 +31,7 @@ export function exampleRequests(units: readonly AnyUnit[], offsets: readonly num
       (path.methods.length === 0 || path.methods.includes('GET')) &&
       (host === undefined || host.kind === 'exact'),
   );
-  // Without a host first, those are shorter; of different pipelines first, because times the same answer would show nothing.
+  // Prefers routes without a host, which are shorter, and different pipelines, so that the responses differ.
   const seen = new Set<string>();
   const ordered = [
     ...plain.filter(({ host }) => host === undefined),

@@ -1,8 +1,8 @@
-// A proxy of `npm start`: the command itself, which also ends when the process that started it is gone, however that
-// came about. A pipe tells: nothing is ever written to it, and its end is the end of whoever held it.
+// Runs a proxy for `npm start`, and exits when the parent process is gone for whatever reason. It detects that by the
+// end of a pipe to which the parent never writes.
 
 process.stdin.on('close', () => process.kill(process.pid, 'SIGTERM'));
 process.stdin.resume();
-// It keeps nobody from a clean end.
+// The pipe must not keep the process alive.
 if ('unref' in process.stdin && typeof process.stdin.unref === 'function') process.stdin.unref();
 await import('#operator/cli.ts');

@@ -30,7 +30,7 @@ export interface StartOptions {
   readonly print: (text: string) => void;
 }
 
-/** A folder that is not there, a port that another process has. The message says what to do. */
+/** A missing folder or a port in use. The message contains the remedy. */
 export class StartFault extends Error {}
 
 if (import.meta.main) {
@@ -64,7 +64,7 @@ export async function start(
   const flags = ['--files', files, '--state-dir', join(dir, 'operator'), '--listen', '127.0.0.1:0'];
   const settings = readOperatorSettings([...flags, '--admin', '127.0.0.1:0', '--debug-port', '0'], {});
   const printStatus = (line: string): void => {
-    // At the start and at the end that no proxy is connected is no news.
+    // During startup and shutdown it is normal that no proxy is connected.
     if (!line.includes('(NoProxy)')) print(line);
   };
   const log = createLogger({ level: 'warn', format: 'text' });
@@ -125,7 +125,7 @@ async function startProxy({ n, operator, dir, print }: ProxyParts): Promise<Chil
     deadline: '2s',
   };
   const argv = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
-  // A group of its own: Ctrl-C reaches this process alone, which then ends the others in order.
+  // In its own process group, so that Ctrl-C only reaches this process, which stops the others in order.
   const child = spawn(process.execPath, [join(import.meta.dirname, 'start-proxy.ts'), 'proxy', ...argv], {
     stdio: ['pipe', 'pipe', 'pipe'],
     detached: true,
@@ -203,7 +203,7 @@ function offset(n: number): number {
   return 10_000 * (n - 1);
 }
 
-/** By asking for a connection: opening the port for a moment would reset whoever waits for a proxy to listen there. */
+/** Checks by connecting. Binding the port for a moment would reset clients that are waiting for a proxy there. */
 async function checkFree(port: number, hint: string): Promise<void> {
   const socket = connect({ port, host: 'localhost' });
   const taken = await once(socket, 'connect').then(

@@ -1,6 +1,6 @@
-// `node hack/yardstick.ts`: prints the figures that a review asks for, to be read and not to pass or fail. What a filter
-// costs to add, how long files are, how much is tested, whether the reference knows every kind, how many boundaries have
-// a fixture that trips them, which tests answer the questions that no figure does, and what the linter was told to overlook.
+// `node hack/yardstick.ts`: prints code metrics for reviews; it never fails. It shows the files needed for a filter,
+// file and function lengths, test ratios, undocumented kinds, boundary fixtures, lint suppressions, and the tests that
+// cover questions without a metric.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -20,9 +20,9 @@ const tests = all.filter(({ file }) => file.endsWith('.test.ts') || file.startsW
 const product = all.filter((source) => /^(operator|proxy)\//.test(source.file) && !tests.includes(source));
 const golden = tracked.filter((file) => file.startsWith('operator/compile/testdata/')).map(read);
 
-/** A mention of a kind of filter, as a text, in code that every filter shares. */
+/** The name of a filter kind as a string literal. */
 const kindAsText = new RegExp(`'(${[...filters.keys()].join('|')})'`);
-/** This file names what it looks for. */
+/** This file contains the patterns that it searches for. */
 const others = all.filter(({ file }) => file !== 'hack/yardstick.ts');
 /** Adapters translate other dialects into filters, so they have to name kinds. */
 const adapters = ['operator/nginx/', 'operator/compile/ingress/', 'operator/resources/easegress-documents.ts'];
@@ -32,7 +32,7 @@ const shared = product.filter(
   ({ file }) => !['proxy/filters/', ...adapters, ...policyFiles].some((place) => file.startsWith(place)),
 );
 
-/** Questions that a test answers: this only sees that it is there. */
+/** Questions that a test answers. This script only checks that the test exists. */
 const shownByTests = [
   [
     '9 a rejection shows on the object',
@@ -128,7 +128,7 @@ function places(sources: readonly Source[], pattern: RegExp): string[] {
   );
 }
 
-/** Of functions and methods as the formatter lays them out: from their line to the one that closes at its indent. */
+/** Relies on the formatter: a function ends at the first closing brace with its indentation. */
 function functionLengths(): string {
   const opening = /^( *)(?:export )?(?:(?:async |private |static |override )*[\w#[\].]+\(|(?:async )?function).*\{$/;
   const block = /^ *(?:if|for|while|switch|catch)\b/;

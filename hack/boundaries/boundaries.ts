@@ -61,7 +61,7 @@ export function checkTree(root: string, files: readonly string[]): string[] {
   return [...Array.from(texts, ([file, text]) => checkFile(file, text)).flat(), ...checkCycles(texts)];
 }
 
-/** Files that import each other in a circle, by types as well: none of them can be read or tested without the others. */
+/** Finds import cycles, including those of types. No file in a cycle can be read or tested without the others. */
 export function checkCycles(texts: ReadonlyMap<string, string>): string[] {
   const imports = new Map<string, string[]>();
   for (const [file, text] of texts) {

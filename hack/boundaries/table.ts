@@ -19,7 +19,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/primitives/crypto': { rooms: [] },
   'proxy/primitives/recent-texts.ts': { rooms: [], packages: ['lru-cache'] },
   'proxy/exchange': { rooms: [] },
-  // Go's text/template: knows values, and nothing of HTTP or pipelines.
+  // Go's text/template. It works on plain values and does not depend on HTTP or pipelines.
   'proxy/template': { rooms: ['proxy/primitives'] },
   'proxy/template/yaml.ts': { rooms: ['proxy/template'], packages: ['js-yaml'] },
   // Verification of stored passwords and JSON Web Tokens. Neither depends on HTTP.
@@ -29,7 +29,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // WebAssembly modules that others have written.
   'proxy/wasm': { rooms: [] },
   'proxy/contract': { rooms: ['proxy/primitives'], packages: ['zod'] },
-  // What all versions of HTTP share, and the life of a socket.
+  // Code that all versions of HTTP share, and socket handling.
   'proxy/http': { rooms: ['proxy/exchange', 'proxy/primitives'] },
   'proxy/http1': { rooms: ['proxy/exchange', 'proxy/http', 'proxy/primitives'] },
   'proxy/http2': { rooms: ['proxy/exchange', 'proxy/http', 'proxy/primitives'] },
@@ -118,9 +118,9 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  // What is written down about requests: access log and figures.
+  // Access log and request metrics.
   'proxy/records': { rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', ...contract] },
-  // Data threads, what the main thread tells them, and the memory that they share.
+  // Data threads, their messages to and from the main thread, and their shared memory.
   'proxy/threads': {
     rooms: [
       'proxy/cache/memory.ts',
@@ -133,7 +133,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  // What a data thread builds from units and serves with.
+  // Builds units into the objects that a data thread serves requests with.
   'proxy/data-plane': {
     rooms: [
       'proxy/cache',
@@ -312,7 +312,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Objects that changed are compiled; the result goes to publish and status.
   'operator/loop': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/main.ts': { rooms: ['operator', 'proxy/process', ...contract] },
-  // Flags and environment variables of the operator, and what they say to each part.
+  // Flags and environment variables of the operator, and the options that each part derives from them.
   'operator/settings': {
     rooms: [
       'operator/nginx',

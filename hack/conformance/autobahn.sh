@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Installs Autobahn's testsuite for WebSocket outside the tree; prints its command. Safe to run again. It still needs
-# Python 2.7, which Debian had last in bullseye: unpacked beside the system, from the mirror that apt uses here, with
-# its packages checked by apt as always. Versions are those that its own requirements name.
+# Installs the Autobahn WebSocket test suite outside the tree and prints its command. Safe to run again. The suite needs
+# Python 2.7, which Debian last shipped in bullseye. It is fetched from apt's mirror, verified by apt, and unpacked
+# without being installed. The versions are those in the suite's requirements.
 set -euo pipefail
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/autobahn-$(sha256sum "$0" | cut -c1-12)"

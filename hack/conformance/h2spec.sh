@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds h2spec, the conformance suite of HTTP/2, outside the tree; prints its command. Safe to run again. Its module
-# refuses `go install` with a version, so that it is built as a dependency.
+# Builds h2spec, the HTTP/2 conformance suite, outside the tree and prints its command. Safe to run again. Its module
+# does not support `go install` with a version, so it is built as a dependency.
 set -euo pipefail
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/h2spec"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the judges of the suite `http`: Python's h11 in an environment of its own, and a small Go program. Both lie
-# outside the tree; prints their commands, one a line. Safe to run again.
+# Installs the reference parsers of the suite `http` outside the tree: Python's h11 in a virtual environment, and a
+# small Go program. Prints their commands, one per line. Safe to run again.
 set -euo pipefail
 cd "$(dirname "$0")/../../test/conformance/judges"
 

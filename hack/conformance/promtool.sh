@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs promtool, which judges a page of metrics, outside the tree; prints its command. Safe to run again. It comes
-# in Debian's package of Prometheus, which is unpacked and not installed: that would start a server.
+# Installs promtool, which lints metrics, outside the tree and prints its command. Safe to run again. Debian's
+# Prometheus package is only unpacked, because installing it would start a server.
 set -euo pipefail
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/promtool"

@@ -91,7 +91,7 @@ describe('the filter folders, lists, documents and samples', () => {
     const text = JSON.stringify(objects);
     for (const schema of active) expect(text, schema.kind).toContain(`"kind":"${schema.kind}"`);
     const shown = new Set(objects.map((object) => object.kind));
-    // What has to be switched on is shown in the manual.
+    // The manual shows the features that have to be enabled first.
     for (const { kind, feature } of resourceKinds) expect(shown.has(kind) || feature !== undefined, kind).toBe(true);
     for (const object of objects) {
       const { value, diagnostics } = parseObject(object);

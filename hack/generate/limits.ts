@@ -441,7 +441,7 @@ function refused(code: ProxyErrorCode): string {
   return `${proxyErrors[code].status} \`${code}\``;
 }
 
-/** Entries that a list may have; each name leads into the entries of the one before. */
+/** Maximum length of a list. Each name is a field in the entries of the previous one. */
 function most(schema: Structural, ...names: readonly string[]): number {
   let node = schema;
   for (const [i, name] of names.entries()) {

@@ -62,7 +62,7 @@ export function structuralSchema(schema: z.ZodType, path: string, filterFields =
 
 function convert(node: Structural, path: string): Structural {
   if (node['x-kubernetes-int-or-string'] === true) return intOrString(node);
-  // A text or a mapping: no structural type holds both.
+  // A string or a mapping: no structural type allows both.
   if (node['format'] === sourcedFormat || node['format'] === openFormat) {
     return { description: node['description'], [keep]: true };
   }

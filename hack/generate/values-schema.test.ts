@@ -33,7 +33,7 @@ describe('the schema of values', () => {
       description: 'Deployment or DaemonSet. Default: DaemonSet with hostPort or hostNetwork, else Deployment.',
       enum: ['', 'Deployment', 'DaemonSet'],
     });
-    // A heading is about nothing in particular.
+    // A heading does not describe a value.
     expect(at('properties', 'nameOverride')['description']).toBe(
       'Appended to the release name in the names of objects.',
     );

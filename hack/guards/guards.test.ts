@@ -1,5 +1,5 @@
-// A guard that cannot fail is not a guard: each rule of the style is tripped on purpose. The fixtures are written
-// into a scratch tree with the project's own linter settings, because a fixture inside the tree would trip the tree.
+// Breaks each style rule on purpose, to prove that its check can fail. The fixtures are written to a scratch tree with
+// the project's linter settings, because they would fail the checks of the real tree.
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# archive.sh ARCHIVE NAME:TAG ROOT CONFIG: an image of one layer out of a folder, as `docker save` writes it. CONFIG is
-# the JSON object of that name in an image's configuration: what is run, as whom.
+# archive.sh ARCHIVE NAME:TAG ROOT CONFIG: builds a single-layer image from a folder, in the format of `docker save`.
+# CONFIG is the `config` object of the image configuration, as JSON: entry point, user and so on.
 set -euo pipefail
 [ $# -eq 4 ] || { echo 'archive.sh ARCHIVE NAME:TAG ROOT CONFIG' >&2 && exit 2; }
 archive=$(realpath -m "$1") name=$2 root=$3 config=$4
@@ -12,7 +12,7 @@ esac
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-# Owners as they are in the folder where root made it; anybody else's files become root's.
+# If root created the folder, owners are kept. Otherwise all files become root's.
 owner=()
 [ "$(id -u)" -eq 0 ] || owner=(--owner=0 --group=0)
 tar --sort=name --numeric-owner "${owner[@]}" --mtime=@0 -C "$root" -cf "$work/layer.tar" .

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# image.sh ARCHIVE NAME:TAG [DIST]: the image of operator and proxy without a builder or a daemon, as an archive that
-# `ctr images import` and `docker load` take. It has what hack/image/Dockerfile makes, with the project's own Node and
-# for this machine's architecture. DIST is the bundle, `dist` of this tree when left out. Equal input, equal bytes.
+# image.sh ARCHIVE NAME:TAG [DIST]: builds the image without a builder or daemon, as an archive for `ctr images import`
+# or `docker load`. It has the same contents as hack/image/Dockerfile, with the project's Node, for this machine's
+# architecture. DIST is the bundle, by default `dist`. The build is reproducible.
 # WITH_OPA=PATH adds that statically linked `opa` program, as the target `with-opa` of the Dockerfile does.
 set -euo pipefail
 [ $# -ge 2 ] || { echo 'image.sh ARCHIVE NAME:TAG [DIST]' >&2 && exit 2; }

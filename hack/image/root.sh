@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# root.sh FOLDER NODE DIST: the whole file system of the image, into an empty folder: that Node with the libraries it is
-# linked with, the bundle of `npm run build`, and nothing else: no shell, no package tool. Runs as well in the build
-# stage of the Dockerfile as on a machine without a builder, so that both make the same image, for the architecture
-# that they run on.
+# root.sh FOLDER NODE DIST: writes the file system of the image to an empty folder. It contains only Node, its shared
+# libraries and the bundle: no shell and no package manager. The Dockerfile and image.sh both run this script, so they
+# produce the same image, for the architecture that they run on.
 set -euo pipefail
 [ $# -eq 3 ] || { echo 'root.sh FOLDER NODE DIST' >&2 && exit 2; }
 here=$(cd "$(dirname "$0")" && pwd)
@@ -11,9 +10,9 @@ root=$1 node=$(readlink -f "$2") dist=$3
 mkdir -p "$root"/{etc,tmp,usr/{bin,lib/easegress,share/easegress}} "$root/var/lib/easegress"
 cp "$node" "$root/usr/bin/node"
 cp -r "$dist"/{*.js,chunks} "$root/usr/lib/easegress/"
-# Beside a bundle that is moved elsewhere there is no package.json of the project's.
+# The project's package.json is not copied with the bundle.
 echo '{ "type": "module" }' >"$root/usr/lib/easegress/package.json"
-# Started by the kernel alone, which needs no shell for it.
+# The kernel can start this without a shell.
 printf '#!/usr/bin/node\nimport("/usr/lib/easegress/easegress.js");\n' >"$root/usr/bin/easegress"
 chmod 0755 "$root/usr/bin/easegress"
 
@@ -29,7 +28,7 @@ echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
 chmod 1777 "$root/tmp"
 chown -R 65532:65532 "$root/var/lib/easegress" 2>/dev/null || [ "$(id -u)" -ne 0 ]
 
-# Of each library: the package it came with, as Debian's tools tell it, to whom /lib and /usr/lib are two places.
+# The package of each library, according to dpkg, which treats /lib and /usr/lib as different paths.
 packages=$(for library in $libraries; do
   dpkg-query -S "$library" 2>/dev/null || dpkg-query -S "$(readlink -f "$library")" 2>/dev/null || true
 done | cut -d: -f1 | sort -u)

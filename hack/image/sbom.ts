@@ -1,6 +1,6 @@
-// `node sbom.ts LOCKFILE BUNDLED <LIBRARIES`: what the image is made of, as SPDX 2.3 in JSON. BUNDLED is the list that
-// the bundle has of its packages, by their places in the lockfile. LIBRARIES are lines of `name version`, of the Debian
-// packages whose libraries Node is linked with. Names no clock and no chance: equal input, equal bytes.
+// `node sbom.ts LOCKFILE BUNDLED <LIBRARIES`: prints the bill of materials of the image as SPDX 2.3 JSON. BUNDLED lists
+// the bundled packages by their lockfile paths. LIBRARIES has a line `name version` for each Debian package whose
+// libraries Node links to. The output is reproducible: it has no timestamps or random values.
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -37,7 +37,7 @@ interface SpdxPackage {
 const own = 'SPDXRef-easegress';
 
 export interface ImageParts {
-  /** Places in the lockfile: `node_modules/zod`. */
+  /** Lockfile paths, such as `node_modules/zod`. */
   readonly bundled: readonly string[];
   readonly nodeVersion: string;
   /** Lines of `name version`. */
@@ -109,7 +109,7 @@ function spdxPackage(SPDXID: string, purl: string, { license, integrity }: Locke
   };
 }
 
-/** Of an integrity such as `sha512-BASE64`, which may name several with spaces between. */
+/** Reads an integrity value such as `sha512-BASE64`, which may list several hashes separated by spaces. */
 function checksum(integrity: string): { algorithm: string; checksumValue: string } {
   const [algorithm = '', value = ''] = (integrity.split(' ')[0] ?? '').split('-');
   return { algorithm: algorithm.toUpperCase(), checksumValue: Buffer.from(value, 'base64').toString('hex') };

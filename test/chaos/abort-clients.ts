@@ -1,4 +1,4 @@
-// Clients of the mixed run that leave in the middle. What is judged is that the back end hears of it, and how soon.
+// Clients of the mixed run that abort their requests. They check that the backend notices, and how soon.
 
 import { once } from 'node:events';
 import { request, type ClientRequest } from 'node:http';
@@ -11,12 +11,12 @@ import { host } from './mixed-manifests.ts';
 import { one, type Tally } from './tally.ts';
 
 const never = (): boolean => false;
-/** A second is what is promised; a busy machine may take its time. */
+/** The target is one second; a busy machine gets more. */
 const latestMs = 10_000;
 
 /**
- * Resets an answer that has begun, or closes in the middle of a request body. One that only ends its side after a whole
- * request has not left: it may wait for the rest of its answer.
+ * Resets during a response, or closes during a request body. A half-close after a complete request is not an abort: the
+ * client may still wait for its response.
  */
 export async function aborts(load: MixedLoad, tally: Tally, secure: boolean): Promise<void> {
   for (let n = load.seed(); await load.pace.turn(); n++) {

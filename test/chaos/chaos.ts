@@ -1,8 +1,7 @@
-// `npm run chaos -- --minutes 5`: every protocol through a real operator and proxy while routes and certificates are
-// swapped, clients leave and others attack. `-- --swaps 1000`: quick swaps under HTTP/1.1; with `--kills` processes
-// are killed as well. `npm run soak -- --minutes 60` is the first of them for an hour; `--write` keeps its figures in
-// test/bench/README.md. Prints JSON; fails unless everything that was sent was answered right, memory is flat and
-// nothing is left open.
+// `npm run chaos -- --minutes 5` sends all protocols through a real operator and proxy, with route and certificate
+// swaps, aborted requests and attacks. `-- --swaps 1000` runs fast swaps under HTTP/1.1 load, and `--kills` also kills
+// processes. `npm run soak` is the first run for an hour; `--write` saves its figures in test/bench/README.md. Prints
+// JSON, and fails unless all responses are correct, memory is flat and nothing is left open.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -42,7 +42,7 @@ export async function smallRequests(load: MixedLoad, tally: Tally, kept: boolean
   if (agent !== false) agent.destroy();
 }
 
-/** Bodies of megabytes, down and up; the reader is a slow one every other time. */
+/** Downloads and uploads of several megabytes. Every second one has a slow reader. */
 export async function bigBodies(load: MixedLoad, tally: Tally, secure: boolean): Promise<void> {
   const agent = keptAgent(load, secure);
   for (let n = load.seed(); await load.pace.turn(); n++) {
@@ -90,7 +90,7 @@ export function open(
   return sending;
 }
 
-/** The head of the answer; the body is the caller's. */
+/** Resolves with the response head; the caller reads the body. */
 export function answerOf(sending: ReturnType<typeof plainRequest>): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     sending.on('response', resolve);

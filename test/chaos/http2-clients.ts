@@ -13,7 +13,7 @@ const never = (): boolean => false;
 const patienceMs = 60_000;
 export const { NGHTTP2_CANCEL: cancelCode, NGHTTP2_REFUSED_STREAM: refusedCode } = constants;
 
-/** One connection at a time; a new one when the gateway has said that it ends the one there is. */
+/** Uses one connection at a time, and opens a new one after a GOAWAY. */
 export class Http2Link {
   private readonly load: MixedLoad;
   private readonly secure: boolean;
@@ -44,7 +44,7 @@ export class Http2Link {
     session.on('goaway', () => {
       if (this.session === session) this.session = null;
     });
-    // Streams tell.
+    // The streams report errors.
     session.on('error', () => {});
     this.session = session;
     return session;
@@ -76,7 +76,7 @@ export async function smallStreams(load: MixedLoad, tally: Tally, link: Http2Lin
   }
 }
 
-/** A connection for each few requests. */
+/** Opens a new connection every few requests. */
 export async function shortLinks(load: MixedLoad, tally: Tally, secure: boolean): Promise<void> {
   for (let key = load.seed() % 1000; await load.pace.turn(); key++) {
     const link = new Http2Link(load, secure);
@@ -139,7 +139,7 @@ export async function unaryCalls(load: MixedLoad, tally: Tally, link: Http2Link)
   }
 }
 
-/** Calls that talk to and fro for a while; each message is one that was sent. */
+/** Bidirectional streams; each message received must be one that was sent. */
 export async function bidiCalls(load: MixedLoad, tally: Tally, link: Http2Link): Promise<void> {
   while (await load.pace.turn()) {
     await one(tally, never, async () => {
@@ -173,7 +173,7 @@ function statusOf(trailers: Readonly<Record<string, unknown>>): string | null {
   return trailers['grpc-status'] === '0' ? null : `trailers ${JSON.stringify(trailers)}`;
 }
 
-/** Until so many bytes of the answer are there. */
+/** Waits for this many bytes of the response. */
 function received(stream: ClientHttp2Stream, bytes: number): Promise<void> {
   return new Promise((resolve) => {
     const look = (): void => {

@@ -13,7 +13,7 @@ export interface LoadPlan {
   readonly perRequest: number;
   readonly webSockets: number;
   readonly downloads: number;
-  /** Pause between two requests of one client, so that load leaves the cores some air. */
+  /** Pause between two requests of one client, so that the load does not saturate the CPU. */
   readonly pauseMs: number;
   readonly signal: AbortSignal;
   /** True while a cut connection is to be expected (a process was killed): the client tries again, uncounted. */
@@ -69,7 +69,7 @@ async function messages(plan: LoadPlan, tally: Tally): Promise<void> {
           return String(await answered) === text ? null : 'the echo differs';
         });
         await sleep(50);
-        // One that was closed meanwhile has told so already; nobody would answer.
+        // A socket that has closed in the meantime has already reported it, and would never respond.
         if (socket.readyState !== WebSocket.OPEN) break;
       }
     } catch (error) {

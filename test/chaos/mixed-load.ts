@@ -28,7 +28,7 @@ export const kinds = [
 type Kind = (typeof kinds)[number];
 type Tallies = Readonly<Record<Kind, Tally>>;
 
-/** A client that has not finished so long after the end waits for something that never comes. */
+/** A client that has not finished this long after the end is stuck. */
 const patienceSeconds = 120;
 
 export class MixedLoad {
@@ -40,19 +40,19 @@ export class MixedLoad {
   readonly tallies = Object.fromEntries(kinds.map((kind) => [kind, newTally()])) as Tallies;
   /** Milliseconds of small requests since they were last taken. */
   private times: number[] = [];
-  /** Milliseconds from an abort until the back end has heard of it. */
+  /** Milliseconds from an abort until the backend notices it. */
   private slowestAbort = 0;
   /** Clients and back ends share one loop, and attacks keep it busy. */
   private readonly ownDelay = monitorEventLoopDelay({ resolution: 10 });
   private next = 0;
-  /** Clients that go on; none once the run has returned. */
+  /** Clients that are still running; none once the run has returned. */
   readonly unfinished: string[] = [];
 
   constructor(options: Pick<MixedLoad, 'plain' | 'secure' | 'ca' | 'pace' | 'leavers'>) {
     ({ plain: this.plain, secure: this.secure, ca: this.ca, pace: this.pace, leavers: this.leavers } = options);
   }
 
-  /** Where a client begins to count, unlike every other. */
+  /** A distinct starting number for each client. */
   seed(): number {
     return this.next++ * 1013;
   }
@@ -69,7 +69,9 @@ export class MixedLoad {
     this.slowestAbort = Math.max(this.slowestAbort, ms);
   }
 
-  /** Of the time since the last call: quantiles of small requests, how late this process itself was, the slowest abort. */
+  /**
+   * Since the last call: latency quantiles of small requests, event loop delay of this process, and the slowest abort.
+   */
   takeTimes(): { p50: number; p99: number; ownP99: number; slowestAbort: number } {
     const ownP99 = this.ownDelay.percentile(99) / 1e6;
     this.ownDelay.reset();
@@ -133,7 +135,10 @@ export class MixedLoad {
     this.ownDelay.disable();
   }
 
-  /** One after the other, on both ports in turn. Those that only a long time-out ends leave by themselves. */
+  /**
+   * Runs the attacks in sequence, alternating between the ports. Those that only a long timeout would end give up
+   * early.
+   */
   private async attacks(): Promise<void> {
     const attacks = [...http2Attacks, ...http1Attacks].filter(({ patience }) => patience <= 30);
     for (let n = 0; !this.pace.over; n++) {

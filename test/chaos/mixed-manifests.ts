@@ -17,7 +17,7 @@ export interface MixedWorld {
   readonly origins: readonly { readonly http1Port: number; readonly http2Port: number }[];
 }
 
-/** What the swaps have come to. */
+/** The state after the swaps so far. */
 export interface MixedState {
   readonly swap: number;
   readonly certificate: KeyedCertificate;

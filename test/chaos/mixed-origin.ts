@@ -18,13 +18,13 @@ import { WebSocketServer } from 'ws';
 import { expectedBody } from './origin.ts';
 import { isPattern, largestPiece, patternAt } from './pattern.ts';
 
-/** Node's two servers hand out requests and answers that do the same under different types. */
+/** Node's HTTP/1.1 and HTTP/2 servers have equivalent requests and responses with different types. */
 type Request = IncomingMessage;
 type Response = ServerResponse;
 
 export const eventPauseMs = 100;
 
-/** Who has left, by the id that the request had; of all back ends. */
+/** The IDs of requests whose clients have disconnected, across all backends. */
 export class Leavers {
   private readonly known = new Map<string, PromiseWithResolvers<number>>();
 

@@ -84,7 +84,7 @@ export async function runMixed({ dir, minutes, perSecond, threads, write }: Mixe
   return problems.length === 0 ? 0 : 1;
 }
 
-/** What is open once nobody asks any more: as it was `before`, or as it is after a while. */
+/** Waits until the idle proxy has as much open as `before`, or until a timeout, and returns the counts. */
 async function settled(proxy: Member, origins: readonly MixedOrigin[], before?: Probe): Promise<Probe> {
   let now = await probe(proxy);
   for (let tries = 0; tries < 240; tries++) {
@@ -101,7 +101,7 @@ function sameResources(a: Probe, b: Probe): boolean {
   return Object.entries(a.resources).every(([kind, count]) => count <= (b.resources[kind] ?? 0));
 }
 
-/** Changes the configuration, and looks that each change is served. */
+/** Changes the configuration, and checks that each change is served. */
 export class Swaps {
   done = 0;
   rotations = 0;

@@ -1,5 +1,5 @@
-// Bodies that follow from where a byte stands, so that a piece of any size can be judged as it comes: neither the back
-// end nor a client keeps more of them than that piece.
+// Bodies in which each byte depends only on its offset. Backends and clients can verify any chunk as it arrives,
+// without buffering.
 
 import type { Writable } from 'node:stream';
 
@@ -9,13 +9,13 @@ for (let at = 0; at < whole.length; at++) whole[at] = 97 + (at % period);
 
 export const largestPiece = 1024 * 1024;
 
-/** `length` bytes of the body from byte `at` on; not to be written to. */
+/** `length` bytes of the body from offset `at`. Do not modify them. */
 export function patternAt(at: number, length: number): Buffer {
   const from = at % period;
   return whole.subarray(from, from + length);
 }
 
-/** Whether `piece` is what stands at byte `at`. */
+/** Whether `piece` matches the pattern at offset `at`. */
 export function isPattern(piece: Buffer, at: number): boolean {
   for (let done = 0; done < piece.length; done += largestPiece) {
     const part = piece.subarray(done, done + largestPiece);
@@ -24,7 +24,7 @@ export function isPattern(piece: Buffer, at: number): boolean {
   return true;
 }
 
-/** Sends so many bytes of it and ends; stops where `answered` comes first, as an early answer does. */
+/** Sends this many bytes and ends the body. Stops early if `answered` comes first. */
 export async function sendPattern(to: Writable, bytes: number, answered: Promise<unknown>): Promise<void> {
   let early = false;
   const over = answered.then(

@@ -1,4 +1,4 @@
-// What a proxy holds: memory after a forced collection in main and every data thread, and what is open.
+// Measures a proxy: its memory after a forced garbage collection in all threads, and its open handles.
 
 import { debugPage, type Member } from '#test/support/fleet.ts';
 

@@ -1,4 +1,4 @@
-// The clients of the mixed run that stay: WebSockets and event streams, across all swaps.
+// The long-lived clients of the mixed run: WebSockets and event streams that stay open across swaps.
 
 import { WebSocket } from 'ws';
 import { answerOf, keptAgent, open } from './http1-clients.ts';

@@ -118,8 +118,8 @@ function report({ swaps, tallies, before, early, late, rest, steps, code }: Outc
   const problems: string[] = [];
   if (total.sent === 0) problems.push('nothing was sent');
   if (total.ok !== total.sent) problems.push('not every request was answered right');
-  // A process that has served for less than a minute still takes memory for code and young objects; until then it is
-  // the heap after a collection that shows a leak.
+  // In its first minute a process still allocates for code and young objects. Until then, only the heap size after a
+  // collection shows a leak.
   if (growth > (swaps >= longRun ? 1.1 : 1.35)) problems.push(`memory grew by ${percentOf(growth)} %`);
   if (heapGrowth > 1.1) problems.push(`the heap grew by ${percentOf(heapGrowth)} %`);
   for (const [kind, count] of Object.entries(rest.resources)) {

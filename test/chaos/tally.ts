@@ -1,4 +1,4 @@
-// What the clients of a chaos run count, each kind for itself, and the pace at which all of them together ask.
+// Counters for each kind of client in a chaos run, and the request rate that all clients share.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -41,7 +41,7 @@ export function note(tally: Tally, outcome: 'reset' | 'wrong', text: string): vo
   if (tally.faults.length < 10) tally.faults.push(`${new Date().toISOString()} ${outcome}: ${text}`);
 }
 
-/** So many requests a second by all clients together; a turn that nobody takes is lost. */
+/** Limits all clients together to this many requests per second. Unused slots are not saved up. */
 export class Pace {
   private readonly gapMs: number;
   private readonly signal: AbortSignal;

@@ -1,4 +1,4 @@
-// What the mixed run is judged by, and how it tells: a line each minute, and JSON in the end.
+// The pass criteria of the mixed run, and its output: one line per minute, and JSON at the end.
 
 import { kinds, type MixedLoad } from './mixed-load.ts';
 import { mb, percentOf, type Probe } from './probe.ts';
@@ -17,7 +17,7 @@ export interface MixedOutcome {
   readonly rest: Probe;
   /** Answers that the back ends still hold for clients who have left. */
   readonly held: number;
-  /** What the proxy ended with. */
+  /** Exit code of the proxy. */
   readonly code: number | null;
 }
 
@@ -28,11 +28,11 @@ export interface Totals {
   wrong: number;
 }
 
-/** A process takes memory for code and its first garbage for some minutes; of a shorter run the heap is judged. */
+/** A process grows for its first minutes because of code and garbage, so shorter runs only check the heap. */
 const warmMinutes = 10;
 const mostGrowth = 1.1;
 
-/** Of everything but aborts and attacks, which have expectations of their own. */
+/** Excludes aborts and attacks, which have their own criteria. */
 export function totalsOf({ tallies }: Pick<MixedLoad, 'tallies'>): Totals {
   const totals = { sent: 0, ok: 0, reset: 0, wrong: 0 };
   for (const kind of kinds) {

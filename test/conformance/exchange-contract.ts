@@ -1,4 +1,4 @@
-// What the contract suite of the exchange asks of an adapter and of the client that talks to it.
+// The interfaces that the exchange contract suite needs from an adapter and its client.
 
 import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -45,7 +45,7 @@ export interface ContractAdapter {
   serve(handler: ExchangeHandler): Promise<ContractServer>;
 }
 
-/** Conditions that are tried again whenever something has changed. */
+/** Conditions that are checked again after every change. */
 export class Changes {
   private watchers: (() => void)[] = [];
 

@@ -19,7 +19,7 @@ export const memoryAdapter: ContractAdapter = {
           ...(bodyLength === undefined ? {} : { bodyLength }),
         });
         client.onChange = () => changes.notify();
-        // A handler that is parked is told of nothing, so the suite looks again on the next turn.
+        // A parked handler gets no notifications, so the suite checks again on the next turn.
         const until = async (condition: () => boolean): Promise<void> => {
           setImmediate(() => changes.notify());
           await changes.until(condition);

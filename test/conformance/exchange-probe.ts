@@ -1,4 +1,4 @@
-// What the contract suite looks through: an exchange that remembers what happened to it, and a source without end.
+// Probes for the contract suite: an exchange that records its events, and an endless body source.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, BodySink, Exchange, Outcome } from '#proxy/exchange/exchange.ts';
@@ -6,7 +6,7 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { Changes } from './exchange-contract.ts';
 
 export const block: Buffer = Buffer.alloc(64 * 1024, 0x61);
-/** More than the buffers of two kernels and one connection together ever hold here. */
+/** More than the socket buffers of both sides and one connection can hold. */
 export const tooMuch: number = 64 * 1024 * 1024;
 
 /** An exchange as the handler got it, with what happened to it. */
@@ -49,7 +49,7 @@ export class Seen {
   }
 }
 
-/** A source that makes blocks for as long as it is not held back. */
+/** A source that produces blocks until backpressure stops it. */
 export class EndlessBody implements Body {
   readonly length = -1;
   sent = 0;

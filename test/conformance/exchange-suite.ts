@@ -374,7 +374,7 @@ export function exchangeContract(adapter: ContractAdapter): void {
       });
     });
 
-    // An adapter without connections has nothing to ask here.
+    // Does not apply to an adapter without connections.
     if (!adapter.connections) return;
     describe('connections', () => {
       it('answers a client that has ended its side', async () => {
@@ -447,7 +447,7 @@ export function exchangeContract(adapter: ContractAdapter): void {
   });
 }
 
-/** Lets time pass in which nothing is to happen. */
+/** Waits for a while, during which nothing should happen. */
 async function parked(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -1,5 +1,5 @@
-// The gateway that other people's suites judge: operator and proxy in one process, the data path in a thread of its
-// own, one cleartext port and one with TLS, everything with its defaults, and all paths to one origin.
+// The gateway under test for third-party suites: operator and proxy in one process, with one data thread and default
+// settings. It has a cleartext port and a TLS port, and routes all paths to one origin.
 
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { manifest, proxying, route, server } from '#test/support/manifests.ts';
@@ -8,7 +8,7 @@ import { testAuthority } from '#test/support/tls.ts';
 import { inline } from '#test/support/tls-manifests.ts';
 import { startWorld, type World } from '#test/support/world.ts';
 
-/** What the certificate names, besides the address. */
+/** The host name in the certificate, besides the address. */
 export const host = 'localhost';
 
 export interface JudgedGateway extends AsyncDisposable {
@@ -19,11 +19,11 @@ export interface JudgedGateway extends AsyncDisposable {
 
 export interface JudgedOptions {
   readonly originPort: number;
-  /** Of the pool, besides its one server. */
+  /** Pool fields other than its server. */
   readonly pool?: Readonly<Record<string, unknown>>;
-  /** Of the filter around it. */
+  /** Fields of the filter that contains the pool. */
   readonly filter?: Readonly<Record<string, unknown>>;
-  /** Of the TLS port; without it one of an authority that nobody knows. */
+  /** Certificate of the TLS port. Default: one from an untrusted CA. */
   readonly certificate?: KeyedCertificate;
 }
 

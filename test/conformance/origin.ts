@@ -1,4 +1,4 @@
-// What stands behind the gateway for suites that judge only the gateway: it reads the request and answers at once.
+// The origin for suites that only test the gateway. It reads the request and responds at once.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';

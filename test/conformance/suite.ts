@@ -1,7 +1,8 @@
-// What a suite of `npm run test:conformance` is. One that cannot be installed throws, and has failed.
+// The interface of a suite of `npm run test:conformance`. A suite that cannot be installed throws, and counts as
+// failed.
 
 export interface SuiteSetting {
-  /** Of everything that is drawn. */
+  /** Seed for all random values. */
   readonly seed: number;
   /** One part of the suite only, by its own names. */
   readonly only: string | undefined;
@@ -16,7 +17,7 @@ export interface SuiteResult {
   readonly bar: number;
   /** What fails the run, one line each. */
   readonly failures: readonly string[];
-  /** What a reader must know of how it was judged, one line each: what was left out, and why. */
+  /** Notes for the reader, one line each: what was skipped, and why. */
   readonly notes?: readonly string[];
 }
 
@@ -25,7 +26,7 @@ export interface Suite {
   run(setting: SuiteSetting): Promise<SuiteResult>;
 }
 
-/** Below the bar is a failure, even when the suite names none; so is a suite that asked nothing. */
+/** A suite also fails if it is below its bar without naming a failure, or if it ran no cases. */
 export function fails({ passed, of, bar, failures }: SuiteResult): boolean {
   return failures.length > 0 || passed < bar || of === 0;
 }

@@ -1,5 +1,5 @@
-// How a suite gets and runs what other people wrote: its installer under hack/conformance, and the installed command
-// with a limit of time. What cannot be installed, or does not end, throws: its suite has failed.
+// Installs third-party tools with their scripts in hack/conformance, and runs them with a timeout. A failed
+// installation or a timeout throws, which fails the suite.
 
 import { spawn, type StdioOptions } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -32,7 +32,7 @@ export async function install(suite: string): Promise<string[]> {
   throw new Error(`it cannot be installed: hack/conformance/${suite}.sh ended with ${code}\n    ${said}`);
 }
 
-/** Runs it to its end, whatever the exit code. It and what it started are ended at the limit. */
+/** Accepts any exit code. The process and its children are killed at the timeout. */
 export function runTool(command: string, argv: readonly string[], options: ToolOptions): Promise<ToolRun> {
   const { limitMs, cwd, env = {} } = options;
   const stdio: StdioOptions = ['ignore', 'pipe', 'pipe'];
@@ -65,7 +65,7 @@ function tail({ stdout, stderr }: { stdout: string; stderr: string }): string {
   return `${stdout}\n${stderr}`.trim().slice(-2000);
 }
 
-/** For what a tool writes; gone at the end. */
+/** A temporary folder for the output of a tool. */
 export function temporaryFolder(): Disposable & { readonly path: string } {
   const folder = mkdtempSync(path.join(tmpdir(), 'easegress-conformance-'));
   return { path: folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) };

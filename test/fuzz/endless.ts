@@ -1,5 +1,5 @@
-// Senders that never stop: each begins as a message and goes on with the same piece for ever. The parser must refuse
-// them within its limits, and what it keeps meanwhile must not grow.
+// Endless inputs: each starts like a message and then repeats one piece forever. The parser must reject them within its
+// limits, in bounded memory.
 
 import { parserLimits } from '#proxy/http/limits.ts';
 import { MessageParser, parseEvent } from '#proxy/http1/parser.ts';

@@ -1,6 +1,6 @@
-// `npm run fuzz -- --seconds N` (or --minutes N): first what was found before (cases/), then every valid message cut at
-// every byte, senders that never stop, and then chance, for both protocols, until the time is over. What is found is written to cases/ and
-// ends the run with 1.
+// `npm run fuzz -- --seconds N` (or --minutes N) replays earlier failures from cases/, splits every valid message at
+// every byte, tries endless inputs, and then fuzzes both protocols until the time is up. New failures are saved in
+// cases/ and make it exit with 1.
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,7 @@ import { tryHttp2 } from './http2.ts';
 import { checkCuts, checkWithNode, drawInput, type Input, validInputs } from './http1.ts';
 
 const folder = path.join(import.meta.dirname, 'cases');
-/** More would hide what the first ones say. */
+/** More failures would drown out the first ones. */
 const maxFindings = 10;
 /** Memory after a collection may grow by so much between the first fifth of the time and the end. */
 const maxGrowth = 1.2;

@@ -1,6 +1,5 @@
-// The fuzz target `http1`: the parser in both roles. For every input: it neither throws nor stops, it reads the same
-// whole and in any pieces, and whatever it accepts Node's parser reads as the same messages. Where Node's parser is
-// stricter or reads otherwise for a reason, the reason stands in `agreed`.
+// The fuzz target `http1`: the parser in both roles. It must never throw or hang, must give the same result however the
+// input is split, and must agree with Node's parser on what it accepts. `agreed` lists the known differences.
 
 import { METHODS } from 'node:http';
 import { Draw } from '#test/conformance/http/draw.ts';
@@ -65,8 +64,8 @@ function everyCut(length: number): number[][] {
 }
 
 /**
- * `` or how Node's parser reads it otherwise; null when our parser accepts no message. Node gets what was accepted and
- * nothing behind it: whole messages, up to the one after which the connection is not read on.
+ * Returns how Node's parser disagrees, an empty string if it agrees, or null if ours accepts no message. Node only gets
+ * the complete messages that ours accepted, up to the last one of the connection.
  */
 export async function checkWithNode({ role, text }: Input): Promise<string | null> {
   const input = Buffer.from(text, 'latin1');
@@ -110,10 +109,10 @@ function agreed(accepted: readonly OwnMessage[], { problem }: NodeReading, text:
     case 'HPE_INVALID_TRANSFER_ENCODING':
     case 'HPE_INVALID_CONTENT_LENGTH':
     case 'HPE_UNEXPECTED_CONTENT_LENGTH':
-      // It takes fields about framing in a trailer section for an error; a recipient may ignore them (RFC 9110 6.5.1).
+      // It rejects framing fields in trailers; a recipient may ignore them (RFC 9110 6.5.1).
       return framingTrailer.test(text);
     case 'HPE_CLOSED_CONNECTION':
-      // It believes `close` in a trailer section, and in an interim answer, which leaves a request without its final one (RFC 9110 15.2).
+      // It honours `close` in trailers and in interim responses, which loses the final response (RFC 9110 15.2).
       return accepted.some(({ status }) => status >= 100 && status < 200) || framingTrailer.test(text);
     default:
       return false;

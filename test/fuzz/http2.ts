@@ -1,6 +1,5 @@
-// HTTP/2 under chance, in both roles and without sockets: conversations whose bytes are changed, and frames of any kind
-// in any order. What is asked of each input: nothing throws, every exchange ends, and where the bytes were cut makes no
-// difference to what was understood.
+// Fuzzes HTTP/2 in both roles, without sockets: mutated conversations, and random frames in any order. For each input,
+// nothing may throw, every exchange must end, and the result must not depend on how the bytes are split.
 
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
@@ -104,7 +103,7 @@ const fromServer: readonly Buffer[] = [
 /** Everything that was understood, in order, per exchange. */
 type Log = Map<number, string[]>;
 
-/** An input: `` when all is well, else what is wrong. */
+/** Runs one input. Returns an empty string, or what is wrong. */
 export async function tryHttp2(draw: Draw): Promise<string> {
   const server = draw.below(2) === 0;
   const bytes = drawBytes(draw, server ? fromClient : fromServer);

@@ -1,4 +1,4 @@
-// Inputs for the fuzzers of HTTP/1.1: valid messages, and what chance makes of them.
+// Inputs for the HTTP/1.1 fuzzers: valid messages and random mutations of them.
 
 import { Draw } from '#test/conformance/http/draw.ts';
 
@@ -80,7 +80,7 @@ export function mutated(role: Role, draw: Draw): string {
         text = text.slice(0, at) + text.slice(at + 1 + draw.below(8));
         break;
       case 1: {
-        // A piece of itself, elsewhere.
+        // Copies a piece of the input to another position.
         const from = draw.below(text.length);
         text = text.slice(0, at) + text.slice(from, from + 1 + draw.below(30)) + text.slice(at);
         break;

@@ -1,4 +1,4 @@
-// What our parser reads in some bytes, whole or cut anywhere, in a form that can be compared.
+// Parses bytes with our parser, whole or split anywhere, into a form that can be compared.
 
 import { parserLimits } from '#proxy/http/limits.ts';
 import { MessageParser, parseEvent } from '#proxy/http1/parser.ts';
@@ -17,7 +17,7 @@ export interface OwnMessage {
   end: number;
   readonly keepAlive: boolean;
   readonly upgrade: string;
-  /** What else a head says, for comparing: Node has no word for most of it. */
+  /** The other properties of a head. Node has no equivalent for most of them. */
   readonly facts: readonly (string | number | boolean)[];
 }
 
@@ -29,7 +29,7 @@ export interface OwnReading {
   finished: boolean;
 }
 
-/** Throws when the parser does not move on, or hands out what could end a line elsewhere. */
+/** Throws if the parser makes no progress, or returns characters that could end a line in another parser. */
 export function read(role: Role, input: Buffer, cuts: readonly number[]): OwnReading {
   const parser = new MessageParser(role, parserLimits);
   const reading: OwnReading = { messages: [], failure: '', finished: false };

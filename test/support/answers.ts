@@ -1,4 +1,4 @@
-// Answers of HTTP/1.1 as a test reads them: whole, from a raw connection, one after the other.
+// Reads complete HTTP/1.1 responses from a raw connection, one after the other.
 
 import { RawClient } from './raw-client.ts';
 
@@ -11,7 +11,7 @@ export interface Answer {
   readonly body: string;
 }
 
-/** A connection that is kept: each request has its whole answer before the next is sent. */
+/** A keep-alive connection without pipelining. */
 export class KeptConnection implements AsyncDisposable {
   readonly raw: RawClient;
   private from = 0;

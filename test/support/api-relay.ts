@@ -1,5 +1,5 @@
-// Stands between a client and the ring's API server, and does to watches what networks, load balancers and API servers
-// that fall behind do. Everything it passes on is the real server's.
+// A relay between a client and the real API server. It disturbs watches as networks, load balancers and lagging API
+// servers do. All data comes from the real server.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ export class ApiRelay implements AsyncDisposable {
   down = false;
   /** Each event comes twice. */
   repeat = false;
-  /** Version that watches ask from, in place of their own. */
+  /** Overrides the resourceVersion that watches start from. */
   from: string | null = null;
   /** Requests for one object wait for this. */
   gate: Promise<void> = Promise.resolve();
@@ -44,12 +44,12 @@ export class ApiRelay implements AsyncDisposable {
     return plainCluster(this.server);
   }
 
-  /** Watches end as by a network that breaks. */
+  /** Aborts all watches, as a network failure would. */
   cut(): void {
     for (const response of this.watches) response.destroy();
   }
 
-  /** A line that is none, in all watches. */
+  /** Sends an invalid line to all watches. */
   spoil(): void {
     for (const response of this.watches) response.write('{"type":"MODIFIED","object":{"me\n');
   }

@@ -1,6 +1,6 @@
-// A real etcd and kube-apiserver on free ports of loopback, in a folder of their own: ready after some four seconds.
-// Started once for a run of the ring "apiserver" (test/apiserver/global-setup.ts). Both end with the process that
-// started them, also when that one is killed: the kernel sees to it (PR_SET_PDEATHSIG by setpriv).
+// A real etcd and kube-apiserver on free loopback ports, with their own folder. They are ready in about four seconds,
+// and start once per run (test/apiserver/global-setup.ts). Both exit with their parent, even if it is killed
+// (PR_SET_PDEATHSIG through setpriv).
 
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
@@ -39,9 +39,9 @@ export interface OwnApiServer extends ApiServer {
   stop(): Promise<void>;
   /** Starts it anew over the same etcd. */
   start(): Promise<void>;
-  /** Both, with something done between. */
+  /** Stops the server, runs the callback, and starts it again. */
   restart(meanwhile: () => Promise<void>): Promise<void>;
-  /** The same with etcd, whose folder it is given: to make a backup, or to bring one back. */
+  /** The same with etcd. The callback gets its data folder, to make or restore a backup. */
   restartWithStore(meanwhile: (folder: string) => Promise<void>): Promise<void>;
 }
 
@@ -60,7 +60,7 @@ export async function openApiServer(env: NodeJS.ProcessEnv = process.env): Promi
   return { access: { kubeconfig: given, auditLog: '', pids: [] }, [Symbol.asyncDispose]: () => Promise.resolve() };
 }
 
-/** Where a server of one's own listens, and who may ask it beside its administrator. */
+/** Where a private server listens, and who may use it besides its administrator. */
 export interface ApiServerPlace {
   readonly address: string;
   /** Lines of a token file. */
@@ -69,7 +69,7 @@ export interface ApiServerPlace {
 
 const onLoopback: ApiServerPlace = { address: '127.0.0.1', tokens: [] };
 
-/** Of one's own, without our CRDs. */
+/** Starts a private server, without our CRDs. */
 export async function startApiServer(place: ApiServerPlace = onLoopback): Promise<OwnApiServer> {
   const run = new AsyncDisposableStack();
   try {
@@ -124,7 +124,7 @@ async function startIn(run: AsyncDisposableStack, bin: string, place: ApiServerP
   };
 }
 
-/** Folder of the binaries. Absent ones are a failure: a ring that skips itself proves nothing. */
+/** Folder of the binaries. Fails if they are missing, because skipped tests prove nothing. */
 export async function clusterPrograms(...programs: string[]): Promise<string> {
   const script = join(root, 'hack', 'cluster', 'build.sh');
   const { stdout } = await promisify(execFile)(script, ['--where']);
@@ -193,7 +193,7 @@ function serverFlags(dir: string, etcdPort: number, port: number, { address }: A
     '--service-cluster-ip-range=10.96.0.0/16',
     // A loopback address may not be an Endpoint.
     `--endpoint-reconciler-type=${address === onLoopback.address ? 'none' : 'lease'}`,
-    // Host names of nodes are known to nobody here.
+    // Host names of nodes do not resolve here.
     '--kubelet-preferred-address-types=InternalIP',
     '--service-account-issuer=https://kubernetes.default.svc',
     `--service-account-key-file=${join(pki, 'accounts.key')}`,

@@ -1,5 +1,5 @@
-// The chart as helm renders it, without a cluster. helm is the one that hack/cluster/build.sh builds; a machine without
-// it is told so rather than skipped.
+// Renders the chart with helm, without a cluster. It uses the helm that hack/cluster/build.sh builds, and fails if that
+// is missing.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -28,7 +28,7 @@ export interface Release {
   readonly namespace?: string;
   /** With the Pod of `helm test`. */
   readonly tests?: boolean;
-  /** Beside what `helm template` takes by itself. */
+  /** Added to the defaults of `helm template`. */
   readonly flags?: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export function helmProgram(): string {
   return (program = found);
 }
 
-/** What it printed; rejects with what it complained of. */
+/** Resolves with the output of helm, or rejects with its error message. */
 export function helm(flags: readonly string[], input = '', env: NodeJS.ProcessEnv = {}): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { maxBuffer: 64 * 1024 * 1024, env: { ...process.env, ...env } };
@@ -86,7 +86,7 @@ export class Rendering {
     return this.objects.filter((object) => object.kind === kind);
   }
 
-  /** The field at `path` of the object whose name ends so. */
+  /** The field at `path` of the object whose name has this suffix. */
   field(kind: string, name: string, path: string): unknown {
     const [object, ...others] = this.all(kind).filter(({ metadata }) => metadata.name.endsWith(name));
     if (object === undefined || others.length > 0)

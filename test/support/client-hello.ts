@@ -32,7 +32,7 @@ function extension(type: number, content: Buffer): Buffer {
   return Buffer.concat([Buffer.from([type >> 8, type & 255]), sized(2, content)]);
 }
 
-/** Behind its length, which has so many bytes. */
+/** Adds a length prefix of this many bytes. */
 function sized(width: number, content: Buffer): Buffer {
   const length = Buffer.alloc(width);
   length.writeUIntBE(content.length, 0, width);

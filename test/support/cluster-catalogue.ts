@@ -1,4 +1,4 @@
-// Where objects of any kind are on an API server, as it says itself.
+// Finds the API path of any kind through the discovery API.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 

@@ -1,6 +1,6 @@
-// Replicas of the operator and proxies as real processes, each with the identity of a Pod: ServiceAccounts, rights and
-// tokens are the API server's, what a kubelet would mount lies in files. The operators see all namespaces, so the
-// API server should be the test's own.
+// Operator replicas and proxies as real processes, each with the identity of a Pod. ServiceAccounts, permissions and
+// tokens come from the API server, and files stand in for the kubelet's mounts. The operators watch all namespaces, so
+// the test should have its own API server.
 
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -220,7 +220,7 @@ export class ClusterFleet implements AsyncDisposable {
     }
   }
 
-  /** Of a Pod that is there, or is made. */
+  /** Creates the Pod if it does not exist. */
   private async podOf(name: string, account: string): Promise<string> {
     return (await this.tokens.podUid(name)) ?? (await this.tokens.pod(name, account));
   }

@@ -1,5 +1,5 @@
-// Clients outside the Pod network that go on while something is done to the cluster: GET and POST with bodies, on kept
-// connections and on new ones, each as a careful client does it. Every answer is compared with what was sent.
+// Clients outside the Pod network that keep sending while a test disturbs the cluster: GET and POST with bodies, on
+// keep-alive and on new connections. Every response is compared with what was sent.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
@@ -14,11 +14,11 @@ export interface LoadTarget {
 
 export interface LoadResult {
   sent: number;
-  /** Answered rightly. */
+  /** Correct responses. */
   ok: number;
-  /** Connections that were left because the gateway said so. */
+  /** Connections closed at the request of the gateway. */
   moved: number;
-  /** What went wrong, with when it did. */
+  /** Failures, with their time. */
   readonly failed: string[];
 }
 
@@ -68,7 +68,7 @@ class Load {
   async kept(method: 'GET' | 'POST'): Promise<void> {
     let connection = this.connect();
     while (!this.over) {
-      // An end that came between two requests harms nobody.
+      // A connection that closes between two requests is not a failure.
       if (connection.raw.ended || connection.raw.closed) connection = await this.move(connection);
       const answer = await this.ask(connection, method);
       if (answer === null) connection = await this.replace(connection);

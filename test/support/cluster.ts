@@ -22,7 +22,7 @@ export interface ClusterAccess {
   readonly namespace: string;
   readonly image: string;
   readonly echo: string;
-  /** Of each Pod of the chart when helm had it installed: `ready, restarts: 0`. */
+  /** The state of each Pod of the chart right after installation, such as `ready, restarts: 0`. */
   readonly installed: readonly string[];
 }
 
@@ -45,7 +45,7 @@ export function kubectl(...args: string[]): Promise<string> {
   return command('kubectl', ['--namespace', inject('cluster').namespace, ...args]);
 }
 
-/** Of the node: `stop` is a crash. */
+/** Controls a program of the node; `stop` simulates a crash. */
 export async function control(program: 'kube-apiserver' | 'kubelet', action: 'stop' | 'start'): Promise<void> {
   const { control: url } = inject('cluster');
   if (url === '') throw new Error('this test takes a node apart, and with KUBECONFIG the node is not ours');
@@ -53,7 +53,7 @@ export async function control(program: 'kube-apiserver' | 'kubelet', action: 'st
   if (!answer.ok) throw new Error(await answer.text());
 }
 
-/** That the Service of the proxies got. */
+/** The address of the proxies' Service. */
 export async function proxyAddress(): Promise<string> {
   let address = '';
   await until('the proxies have an address', async () => {
@@ -82,7 +82,7 @@ export async function untilReplaced(namespace: string, selector: string, act: ()
   await until('the old Pods are gone', gone, 60);
 }
 
-/** A namespace that belongs to one test. It is not taken away at the end: that takes seconds. */
+/** A namespace for one test. It is not deleted afterwards, because that takes seconds. */
 export class TestSpace {
   readonly name = `t-${randomBytes(4).toString('hex')}`;
 
@@ -92,7 +92,7 @@ export class TestSpace {
     return space;
   }
 
-  /** Has it deleted: what is in it goes some seconds later. */
+  /** Starts the deletion; its objects disappear a few seconds later. */
   leave(): Promise<string> {
     return command('kubectl', ['delete', 'namespace', this.name, '--wait=false']);
   }

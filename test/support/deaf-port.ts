@@ -1,5 +1,5 @@
-// A port on loopback to which no connection comes about and none is refused, as with a Pod whose node has lost power: its
-// listener accepts nothing, and the queue in front of it is full.
+// A loopback port on which connections hang, as with a Pod whose node has lost power. Its listener never accepts, and
+// its backlog is full.
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -1,7 +1,6 @@
-// A small upstream that answers every request with what it saw, as JSON: which server it is, method, url, headers and
-// the number of body bytes, with the body if it is short. It speaks HTTP/1.1, and HTTP/2 in cleartext by prior
-// knowledge. Who accepts a stream of events gets three of them, half a second apart; the messages of a WebSocket and of a
-// gRPC call, of whatever kind, come back as they are. For `npm start`, samples and tests.
+// A small upstream for `npm start`, samples and tests. It describes each request as JSON: server name, method, URL,
+// headers, body size, and the body if it is short. It speaks HTTP/1.1 and cleartext HTTP/2. Clients that accept an
+// event stream get three events, half a second apart. WebSocket and gRPC messages are echoed.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -110,7 +109,7 @@ function echoCall(name: string, call: Http2ServerRequest, answering: Http2Server
   call.pipe(answering);
 }
 
-/** Numbered on from what the client had seen last. */
+/** Event IDs continue from the last one that the client saw. */
 async function sendEvents(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const last = Number(request.headers['last-event-id'] ?? 0);
   response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-cache' });

@@ -19,7 +19,7 @@ export class FakeClock {
     return this.timers.length;
   }
 
-  /** Moves on and runs what becomes due, in order, also what those timers arm. */
+  /** Advances the time and runs due timers in order, including those that they set. */
   advance(ms: number): void {
     const end = this.time + ms;
     for (;;) {

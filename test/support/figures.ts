@@ -1,5 +1,5 @@
-// Figures that a run keeps in test/bench/README.md, each kind between two marks of its own, and the line that says where
-// they come from. What stands around the marks is written by hand.
+// Writes measured figures to test/bench/README.md, each kind between its own markers, with a line that states their
+// origin. The text around the markers is not generated.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ export function withSection(markdown: string, name: string, text: string): strin
   return `${markdown.slice(0, from + begin.length)}\n\n${text}\n\n${markdown.slice(to)}`;
 }
 
-/** Day, commit and machine. A tree with edits that are in no commit says so. */
+/** Date, commit and machine, with a note if the tree has uncommitted changes. */
 export function measuredOn(): string {
   const flags = ['describe', '--always', '--dirty= with edits'];
   const commit = execFileSync('git', flags, { cwd: import.meta.dirname, encoding: 'utf8' });

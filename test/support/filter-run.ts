@@ -1,4 +1,4 @@
-// One filter behind a real pipeline: spec and requests in, what became of them out.
+// Runs requests through a real pipeline with one filter, and returns the results.
 
 import type { z } from 'zod';
 import { type FilterDefinition } from '#proxy/pipeline/filter.ts';

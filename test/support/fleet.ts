@@ -53,7 +53,7 @@ export class Fleet {
     return member;
   }
 
-  /** Does not wait for anything: an operator may be meant not to get far. */
+  /** Does not wait for readiness, because some tests expect the start to fail. */
   async launchOperator(): Promise<Member> {
     if (this.pushPort === 0) this.pushPort = await reservePort();
     const dir = path.join(this.options.dir, 'operator');
@@ -142,7 +142,7 @@ export class Fleet {
   }
 }
 
-/** Polls until `holds`; throws with what was waited for after a time that says nothing but that it hangs. */
+/** Polls until `holds` is true. The timeout is generous and only detects hangs. */
 export async function until(what: string, holds: () => Promise<boolean> | boolean, seconds = 60): Promise<void> {
   const end = performance.now() + seconds * 1000;
   while (performance.now() < end) {

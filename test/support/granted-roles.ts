@@ -1,5 +1,5 @@
-// The roles that the chart makes of the table of what the operator does, as objects: so that a test can grant them, or all
-// but one. That the chart renders the same is test/chart/scope.test.ts's.
+// The operator's roles as objects, built from the same table as the chart's, so that a test can grant all of them or
+// all but one. test/chart/scope.test.ts checks that the chart renders the same.
 
 import type { AccessRule } from '#operator/kubernetes/access.ts';
 import type { ClusterObject, TestNamespace } from './test-namespace.ts';
@@ -11,7 +11,7 @@ export interface Grants {
   readonly account?: string;
   /** Where the operator is. */
   readonly own: TestNamespace;
-  /** Namespaces whose objects it reads; null = all, and what belongs to none. */
+  /** The watched namespaces; null means all of them, and cluster-scoped objects. */
   readonly watched: readonly TestNamespace[] | null;
 }
 

@@ -1,5 +1,5 @@
-// A gRPC service of all four kinds by an implementation that is not ours, as server and as client. Messages are bytes:
-// no schema stands between a test and the wire.
+// A gRPC server and client with all four call types, built on a third-party library. Messages are raw bytes without a
+// schema.
 
 import {
   type ChannelCredentials,
@@ -128,7 +128,7 @@ export class EchoServer implements AsyncDisposable {
     while (this.cancelled < count) await new Promise<void>((resolve) => this.watchers.push(resolve));
   }
 
-  /** At once, with what is under way. */
+  /** Stops at once and aborts calls in progress. */
   [Symbol.asyncDispose](): Promise<void> {
     this.server.forceShutdown();
     return Promise.resolve();
@@ -147,7 +147,7 @@ export class EchoClient extends Client {
   static open(port: number, ca: string | null = null): EchoClient {
     const secure: ChannelCredentials =
       ca === null ? credentials.createInsecure() : credentials.createSsl(Buffer.from(ca));
-    // Node takes no address as the name of a server.
+    // Node does not accept an IP address as a server name.
     return new EchoClient(`127.0.0.1:${port}`, secure, { ...anySize, 'grpc.ssl_target_name_override': 'a.test' });
   }
 

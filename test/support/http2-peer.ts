@@ -1,5 +1,5 @@
-// One end of an HTTP/2 connection that is nothing but a socket and a script: it sends the frames it is told to, valid or
-// not, and shows the frames that came. It keeps no rules of its own but the acknowledgement of SETTINGS.
+// A scripted end of an HTTP/2 connection. It sends the given frames, valid or not, and records those it receives. All
+// it does automatically is acknowledge SETTINGS.
 
 import { connect, type Socket } from 'node:net';
 import { HeaderList } from '#proxy/exchange/headers.ts';

@@ -1,4 +1,4 @@
-// Ingresses and what stands behind them, as files state them.
+// Manifests of Ingresses and their backends.
 
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 

@@ -1,6 +1,5 @@
-// The API server as an election sees it: one Lease that is read and written whole, with versions. In memory, because
-// the rules of an election are tested with a clock that only moves when a test says so; that the real server agrees is
-// what test/apiserver/leader.slow.test.ts is for.
+// An in-memory API server with one versioned Lease, so that leader election can be tested with a fake clock.
+// test/apiserver/leader.slow.test.ts checks that the real server behaves the same.
 
 import { ApiError, type ApiRequest } from '#operator/kubernetes/client.ts';
 import { createReach } from '#operator/kubernetes/reach.ts';

@@ -1,6 +1,6 @@
-// A real authorisation server (oidc-provider) on loopback with two clients. `app` gets tokens for itself: opaque ones for
-// introspection, or JSON Web Tokens. At `shop` people log in, and everybody is `ada` without a question. The signing key can
-// be exchanged, and the server can fall silent.
+// A real authorisation server (oidc-provider) on loopback with two clients. `app` gets its own tokens, either opaque or
+// JSON Web Tokens. `shop` logs every user in as `ada` without a prompt. Tests can rotate the signing key and make the
+// server stop responding.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
@@ -54,7 +54,7 @@ export class LoginServer implements AsyncDisposable {
     return started;
   }
 
-  /** The server of before is forgotten, with its key and its tokens. */
+  /** Discards the previous server, with its key and tokens. */
   async exchangeKey(kid: string, idTokenAlgorithm = 'RS256'): Promise<void> {
     const { privateKey } = await generateKeyPair('RS256', { extractable: true });
     const jwt = { scope: 'read write', audience, accessTokenFormat: 'jwt', jwt: { sign: { alg: 'RS256' } } };
@@ -109,7 +109,7 @@ export class LoginServer implements AsyncDisposable {
     }) as LoginProvider;
     const others = provider.callback();
     this.answer = (request, response) => {
-      // What providers without OpenID Connect have in a form of their own.
+      // The custom user info endpoint of providers without OpenID Connect.
       if (request.url === '/who')
         return void response.end(`{"login": "Ada Ü.", "asks": "${request.headers.authorization}"}`);
       if (request.url !== '/log-in') return others(request, response);

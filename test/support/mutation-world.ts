@@ -1,4 +1,4 @@
-// One sound object of each kind, as a namespace of its own has them: what mutations are tried on, and who must not notice.
+// One valid object of each kind in a namespace. Tests mutate one such set and check that another is not affected.
 
 import type { RawObject } from '#operator/resources/object.ts';
 import { testAuthority } from './tls.ts';

@@ -1,5 +1,5 @@
-// Valid objects with something wrong in them: a field gone, of another type, misspelt, far too large, or somewhere else.
-// What is done where follows from the numbers that are given, so that a case can be repeated and made smaller.
+// Mutates valid objects: removes, retypes, misspells, inflates or moves a field. The given numbers determine the
+// mutation, so that a case can be reproduced and shrunk.
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
@@ -69,7 +69,7 @@ function misspelt(name: string, how: number): string {
   return `${name.slice(0, at)}${name.slice(at + 1)}${name[at] ?? 'x'}`;
 }
 
-/** Nothing that is a host, a port or a name of the worlds that tests make. */
+/** These values never collide with the hosts, ports or names that tests use. */
 const others: readonly Json[] = [
   null,
   true,

@@ -1,5 +1,4 @@
-// The next version of the product, as far as its neighbours can tell: this tree under another build, with a protocol whose
-// minor version is one higher.
+// Simulates the next release: a copy of this tree with another build ID and the next minor version of the protocol.
 
 import { cp, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

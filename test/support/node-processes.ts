@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 
-/** Cuts the Pod off from all others, as when its node dies: it refuses nothing, and says nothing any more. */
+/** Cuts the Pod off as if its node had died: packets are dropped, not rejected. */
 export async function silence(pod: string): Promise<void> {
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
     const environment = await readFile(`/proc/${pid}/environ`, 'utf8').catch(() => '');

@@ -1,4 +1,4 @@
-// Asking an object what is wrong with it, and tables of such questions.
+// Helpers for table tests of the findings about an object.
 
 import { expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';

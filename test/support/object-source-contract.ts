@@ -1,5 +1,5 @@
-// What every source of objects promises, whatever it reads: files or an API server. A source's own test hands
-// in a world in which objects can be put and removed, and calls this.
+// The contract tests for every object source, whether it reads files or an API server. The test of a source calls this
+// with a world in which objects can be added and removed.
 
 import { describe, expect, it } from 'vitest';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -7,12 +7,12 @@ import type { ObjectEvent, ObjectSource } from '#operator/sources/object-event.t
 
 export interface ObjectWorld extends AsyncDisposable {
   readonly source: ObjectSource;
-  /** Makes an object be there, or changes it. */
+  /** Creates or updates an object. */
   put(kind: string, name: string, spec: Readonly<Record<string, unknown>>): Promise<void>;
   remove(kind: string, name: string): Promise<void>;
 }
 
-/** Listens to a source and knows at any time what it has told. */
+/** Listens to a source and tracks the state that its events describe. */
 export class ObjectWitness {
   readonly batches: (readonly ObjectEvent[])[] = [];
   readonly objects = new Map<string, RawObject>();

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { debugPage, type Member } from './fleet.ts';
 
-/** Milliseconds that `identity` was known to none of the operators, at the longest, while something was done. */
+/** The longest time, in milliseconds, for which no operator had a session with `identity` during the action. */
 export async function longestAway(
   operators: () => readonly Member[],
   identity: string,

@@ -1,5 +1,4 @@
-// Reads a message with our parser in every way it can be cut: whole, byte by byte, in random pieces. There must be one
-// reading only.
+// Parses a message whole, byte by byte and in random pieces. The results must be identical.
 
 import { expect } from 'vitest';
 import { parserLimits, type ParserLimits } from '#proxy/http/limits.ts';

@@ -37,7 +37,7 @@ export class PodTokens {
     return (made as { metadata: { uid: string } }).metadata.uid;
   }
 
-  /** Away at once: nobody waits for a kubelet. */
+  /** Deletes it immediately, without waiting for a kubelet. */
   async removePod(name: string): Promise<void> {
     const path = `${this.path('pods')}/${name}`;
     await this.namespace.client.request({ method: 'DELETE', path, body: { gracePeriodSeconds: 0 } });
@@ -77,7 +77,7 @@ export class PodTokens {
   }
 }
 
-/** Keeps a file as a ConfigMap's key is, as a kubelet does, only sooner. */
+/** Keeps a file in sync with a key of a ConfigMap, like a kubelet but faster. */
 export function mountKey(namespace: TestNamespace, configMap: string, file: string): AsyncDisposable {
   const ended = new AbortController();
   let written = '';

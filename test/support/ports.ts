@@ -1,6 +1,5 @@
-// Ports for tests and `npm start`, which must name one before it is bound. Below the range from which the system takes ports for
-// outgoing connections, and reserved for this process by a lock, so that tests that run at the same time never get
-// the same one. A reservation lasts as long as the process.
+// Reserves ports for tests and `npm start`, which must know a port before it is bound. They are below the ephemeral
+// range and locked until this process exits, so concurrent tests never get the same one.
 
 import { createServer } from 'node:net';
 import { takeLock } from '#proxy/runtime/address-lock.ts';
@@ -12,7 +11,7 @@ export const portStep = 10_000;
 
 let next = Math.floor(Math.random() * count);
 
-/** A port that nobody has; with `proxies` also those that further proxies take for it. */
+/** A free port. With `proxies`, also reserves the offset ports of further proxies. */
 export async function reservePort(proxies = 1): Promise<number> {
   for (let tries = 0; tries < count; tries++) {
     const port = first + (next++ % count);

@@ -1,5 +1,5 @@
-// A program of a cluster that a test run starts: its log in a file, its end known with the last it said. It ends with
-// the process that started it, also when that one is killed: the kernel sees to it (PR_SET_PDEATHSIG by setpriv).
+// Runs a cluster component for tests, with its log in a file. It exits with its parent, even if that is killed
+// (PR_SET_PDEATHSIG through setpriv).
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +26,7 @@ export class Program implements AsyncDisposable {
     this.pid = this.child.pid ?? 0;
   }
 
-  /** Throws with the last it said, once it has ended. */
+  /** Throws with the end of its log if it has exited. */
   async check(): Promise<void> {
     if (this.ended === '') return;
     const said = (await readFile(this.log, 'utf8').catch(() => '')).split('\n').slice(-8).join('\n');

@@ -14,7 +14,7 @@ export class RawClient implements AsyncDisposable {
   private watchers: (() => void)[] = [];
 
   constructor(port: number, localAddress = '127.0.0.1', host = '127.0.0.1') {
-    // From anywhere to another host.
+    // Connects to another host, from any address.
     const from = host === '127.0.0.1' ? { localAddress } : {};
     this.socket = connect({ port, host, ...from, allowHalfOpen: true, noDelay: true });
     this.socket.on('data', (data: Buffer) => {

@@ -1,5 +1,5 @@
-// Three replicas of the operator that are in the Service, and proxies at those of them that a test names, as real processes
-// on an API server of the test's own.
+// Three operator replicas behind their Service, with proxies connected to the ones that a test selects. All are real
+// processes on a private API server.
 
 import { readFile } from 'node:fs/promises';
 import type { ApiServerAccess } from './api-server.ts';
@@ -55,7 +55,7 @@ export class Running implements AsyncDisposable {
   }
 
   static async start({ kubeconfig, auditLog }: ApiServerAccess): Promise<Running> {
-    // Of a name that only values of the chart say.
+    // Has a name that is only known from the values of the chart.
     const fleet = await ClusterFleet.create(kubeconfig, replicas, [], { pods: true, account: 'chosen' });
     const running = new Running(fleet, auditLog);
     await announce(fleet, [1, 2, 3]);

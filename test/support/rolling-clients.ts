@@ -1,5 +1,5 @@
-// Clients that go on while gateways come and go behind a balancer, each as a careful client of its protocol would: it
-// takes a new connection when it is told that the one it has ends, and counts what it could not finish.
+// Clients that keep sending while gateways are replaced behind a load balancer. Each reconnects when its protocol
+// announces the end of the connection, and counts what it could not finish.
 
 import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
@@ -18,7 +18,7 @@ export interface RollingLoad {
 export interface Tally {
   /** Requests, messages or whole calls. */
   done: number;
-  /** Connections that were left because the gateway said so. */
+  /** Connections closed at the request of the gateway. */
   moved: number;
   readonly failures: string[];
 }
@@ -61,7 +61,7 @@ async function anew(former: KeptConnection, load: RollingLoad): Promise<KeptConn
   return new KeptConnection(load.plain);
 }
 
-/** A session that is followed by another one when it is told to go away. */
+/** A session that reconnects after a GOAWAY. */
 class Sessions {
   private readonly load: RollingLoad;
   private readonly counts: Tally;

@@ -8,7 +8,7 @@ import { type OwnerRouter, compileOwner } from '#proxy/router/owner.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { type CompiledRule, compileRule } from '#proxy/router/rule.ts';
 
-/** A pipeline in tests is the name that it is told by. */
+/** In these tests a pipeline is just its name. */
 export type Slot = PipelineSlot<string>;
 
 export function readySlot(name: string): Slot {

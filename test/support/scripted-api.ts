@@ -1,5 +1,5 @@
-// An HTTP server on loopback that answers each request by the next step of a script: what an API server can do to a
-// client but the real one cannot be made to do. Nothing of Kubernetes is played here but bytes.
+// A loopback HTTP server that answers each request with the next step of a script, for API server behaviour that the
+// real one cannot be made to show. It implements no Kubernetes logic.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { once } from 'node:events';

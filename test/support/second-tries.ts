@@ -1,5 +1,5 @@
-// Names the tests that were red once and green when tried again, which CI allows (vitest.config.ts): they pass, but
-// whoever reads the run shall know them, for behind each is a race of the test or of the product.
+// Lists the tests that only passed on the retry that CI allows (vitest.config.ts). Each of them points to a race in the
+// test or in the product.
 
 import type { Reporter, TestCase } from 'vitest/node';
 

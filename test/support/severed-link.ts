@@ -1,5 +1,5 @@
-// A TCP relay whose cable can be pulled: afterwards both sides keep an open connection on which nothing arrives and
-// nothing is refused, as when a machine on the way has gone. Or the whole network swallows what is sent.
+// A TCP relay that can silently drop all traffic, as when a machine on the path fails. Both sides keep an open
+// connection on which nothing arrives.
 
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
@@ -8,9 +8,9 @@ export interface SeveredLink extends AsyncDisposable {
   readonly port: number;
   /** Connections that were made so far. */
   readonly made: number;
-  /** From now on what exists carries nothing; new connections work. */
+  /** Existing connections go silent; new ones work. */
   pull(): void;
-  /** The same, and new connections are made and carry nothing. */
+  /** New connections are accepted, but go silent too. */
   swallow(): void;
   /** New connections work again; what was made before stays as it is. */
   mend(): void;

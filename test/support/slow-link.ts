@@ -1,4 +1,4 @@
-// A TCP relay that holds everything back for a while, as a machine far away or one that has too much to do.
+// A TCP relay that delays all data, like a distant or overloaded machine.
 
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
@@ -12,7 +12,7 @@ export interface SlowLink extends AsyncDisposable {
 export async function slowLink(to: number): Promise<SlowLink> {
   const sockets = new Set<Socket>();
   const pass = (from: Socket, into: Socket): void => {
-    // Timers of equal length keep the order; of a shorter one that comes later, what was before it is not there yet.
+    // Timers of equal length keep their order. A later, shorter one could overtake earlier data.
     let last = 0;
     const later = (act: () => void): void => {
       last = Math.max(last, performance.now() + link.delayMs);

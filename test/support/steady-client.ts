@@ -1,4 +1,4 @@
-// A client that asks on one kept connection while something is done, and tells every answer that was not as before.
+// A client that keeps sending on one connection during an action, and reports every unexpected response.
 
 import { get, KeptConnection } from './answers.ts';
 

@@ -1,5 +1,5 @@
-// What stands before a fleet in tests: a balancer of TCP connections that gives new ones, in turn, to members that say
-// they are ready, and knows nothing of what is in them. Ends and resets pass both ways.
+// A TCP load balancer for tests. It distributes connections round-robin among ready members, and forwards closes and
+// resets in both directions.
 
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,14 +13,14 @@ export interface BalancerMember {
 export interface TcpBalancer extends AsyncDisposable {
   /** Own ports, by the same names. */
   readonly ports: Readonly<Record<string, number>>;
-  /** Connections that no member took: refused by each that was asked. */
+  /** Connections that every member refused. */
   readonly refused: () => number;
   /** Resolves when it is ready. */
   add(member: BalancerMember): Promise<void>;
   remove(member: BalancerMember): void;
 }
 
-/** Between two questions whether a member is ready. */
+/** Interval of readiness checks. */
 const pollMs = 50;
 
 export async function startTcpBalancer(names: readonly string[]): Promise<TcpBalancer> {

@@ -1,4 +1,4 @@
-// What a template gets from outside, in tests: always the same.
+// A deterministic host environment for templates in tests.
 
 import type { Host } from '#proxy/template/limits.ts';
 

@@ -1,5 +1,5 @@
-// A namespace of the ring's API server that belongs to one test, and what tests do in it. It is not taken away at the
-// end: that takes seconds, and the server goes with the run.
+// A namespace on the shared API server for one test, with helpers. It is not deleted afterwards: that takes seconds,
+// and the server is discarded after the run.
 
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
@@ -53,7 +53,7 @@ export class TestNamespace implements Disposable {
     return new TestNamespace(name, client);
   }
 
-  /** Makes it be there, or changes it. */
+  /** Creates or updates the object. */
   async apply(object: ClusterObject): Promise<ClusterObject> {
     const answer = await this.client.request({
       method: 'PATCH',

@@ -8,7 +8,7 @@ import { FakeClock } from './fake-clock.ts';
 
 export class TestUpstreams implements Disposable {
   readonly clock = new FakeClock();
-  /** Answers that were broken off because they stood still. */
+  /** Responses aborted because they stalled. */
   stalled = 0;
   private readonly made: UpstreamInstance[] = [];
 

@@ -1,5 +1,5 @@
-// An origin in a thread of its own, so that it can reset its connections before the thread of the test notices: as when
-// a busy gateway takes a connection from its pool whose end lies unread in the kernel.
+// An origin in its own thread, so that it can reset connections before the test's thread notices. This reproduces a
+// busy gateway reusing a pooled connection whose reset is still unread in the kernel.
 
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';

@@ -1,4 +1,4 @@
-// A listener that speaks TLS, alone: certificates by the names that a test gives them, and everything that it tells.
+// A standalone TLS listener with certificates for the given names. It records all of its events.
 
 import type { CertificateContent, TlsContent } from '#proxy/contract/units.ts';
 import type { Exchange } from '#proxy/exchange/exchange.ts';

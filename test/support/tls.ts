@@ -13,7 +13,7 @@ import {
 
 const day = 86_400_000;
 
-/** From yesterday, or from long ago when the end is past, for so many days from now. */
+/** Valid until this many days from now. It starts yesterday, or long ago if it has expired. */
 export function validFor(days: number): Validity {
   const from = days > 0 ? Date.now() - day : Date.now() + 2 * days * day;
   return { from: new Date(from), to: new Date(Date.now() + days * day) };
@@ -54,7 +54,7 @@ export function tlsContent(changes: Partial<TlsContent> = {}): TlsContent {
   };
 }
 
-/** What a client saw. `error` is `` for a connection that came about and answered. */
+/** What a client saw. `error` is empty if it connected and got a response. */
 export interface TlsAnswer {
   readonly error: string;
   /** Names in the certificate that was served. */
@@ -63,7 +63,7 @@ export interface TlsAnswer {
   readonly resumed: boolean;
   readonly protocol: string;
   readonly alpn: string;
-  /** Sessions that the server gave away. */
+  /** Sessions that the server issued. */
   readonly session: Buffer | null;
 }
 

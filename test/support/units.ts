@@ -1,4 +1,4 @@
-// Hand-made units for tests of what lies behind compile. Only what a test names is special; the rest is plausible.
+// Builds units for tests of the stages after compile. Fields that a test does not set get plausible defaults.
 
 import { unitHash } from '#proxy/contract/hash.ts';
 import type {

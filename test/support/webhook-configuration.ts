@@ -1,5 +1,5 @@
-// The configuration by which an API server asks the admission webhook of an operator, as the chart has it but for where
-// that operator is. Objects with the label `unjudged` are not asked about.
+// The webhook configuration of the chart, with another address for the operator. Objects with the label `unjudged`
+// bypass the webhook.
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ownGroup } from '#operator/resources/index.ts';

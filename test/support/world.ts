@@ -1,6 +1,6 @@
-// A whole gateway in one process: an operator over a folder of manifests and its proxies, joined by the real push
-// stream or as `easegress run` joins them. What a test waits for is an event: a change of the folder that was seen,
-// a status, an acknowledgement. Everything lies in a folder of its own and is gone at the end.
+// A whole gateway in one process: an operator with a temporary folder of manifests, and its proxies. They are connected
+// by the real push stream, or directly as in `easegress run`. Tests wait for events, such as a file change, a status or
+// an acknowledgement.
 //
 //   await using world = await startWorld({ manifests: { 'web.yaml': manifest(server(…), mock(…)) } });
 //   await world.write('web.yaml', …);  expect(await world.get('/')).toMatchObject({ status: 200 });
@@ -210,7 +210,7 @@ export class World implements AsyncDisposable {
     renameSync(temporary, path.join(this.manifests, name));
   }
 
-  /** Until every proxy has answered for everything that was compiled, and status says so. A refusal is an answer. */
+  /** Waits until every proxy has acknowledged or rejected all compiled changes, and status reflects that. */
   async applied(): Promise<void> {
     const proxies = this.proxies.filter((proxy) => proxy !== null).length;
     await this.until('every proxy has answered', () => {
@@ -234,7 +234,7 @@ export class World implements AsyncDisposable {
     }
   }
 
-  /** For what has no event: asks again until the answer fits. */
+  /** For changes without an event: repeats the request until the response matches. */
   async untilAnswer(what: string, request: () => Promise<Answer>, fits: (answer: Answer) => boolean): Promise<Answer> {
     for (const end = performance.now() + patienceMs; performance.now() < end;) {
       const answer = await request();

@@ -1,5 +1,5 @@
-// A status writer over objects that a test puts into a table of its own: compile and status are the product's, the API
-// server is a map that keeps what is applied, and proxies run what the test lets them run. Time moves when told.
+// A status writer with the real compile and status code, and a fake clock. The API server is a map that stores what is
+// applied, and the test decides what the proxies run.
 
 import type { ApiRequest } from '#operator/kubernetes/client.ts';
 import { ApiError } from '#operator/kubernetes/client.ts';
@@ -29,11 +29,11 @@ export class WriterWorld implements Disposable {
   /** Status. */
   readonly sent: Sent[] = [];
   readonly events: Sent[] = [];
-  /** What the next requests are answered, before all others. */
+  /** Responses for the next requests; they take precedence over all others. */
   readonly refusals: ApiError[] = [];
   /** Whether Events are answered 500. */
   eventsFail = false;
-  /** What is written is answered and then lost, as by a store that is restored from a backup. */
+  /** Writes succeed but are lost, as after restoring a backup. */
   forgets = false;
   addresses: readonly PublishedAddress[] = [{ ip: '203.0.113.7' }];
   /** False: the proxies run what they ran before. */
@@ -149,7 +149,7 @@ export class WriterWorld implements Disposable {
     for (const listener of this.observers) listener(key);
   }
 
-  /** Until nothing can go on without time. */
+  /** Runs until all remaining work is waiting for the clock. */
   async settle(ms = 0): Promise<void> {
     for (let i = 0; i < 20; i++) await Promise.resolve();
     this.clock.advance(ms);
@@ -192,7 +192,7 @@ export class WriterWorld implements Disposable {
     this.overwrite(key, status, managers);
   }
 
-  /** As the API server answers: a new version, which the watch tells at once. */
+  /** Like the API server: assigns a new version, and reports it to the watch at once. */
   private answer({ path, body }: ApiRequest): Promise<unknown> {
     const refusal = this.refusals.shift();
     if (refusal !== undefined) return Promise.reject(refusal);

@@ -33,7 +33,7 @@ export async function programmed(namespace: TestNamespace, kind: string, name: s
   return status === 'True' ? `True, ${observedGeneration}` : `${status} ${reason}, ${observedGeneration}`;
 }
 
-/** Addresses with blanks between. */
+/** Addresses, separated by spaces. */
 export async function addressesOf(namespace: TestNamespace, name: string): Promise<string> {
   const { loadBalancer } = ((await namespace.get('Ingress', name))['status'] ?? {}) as {
     loadBalancer?: { ingress?: readonly { ip?: string; hostname?: string }[] };
@@ -41,7 +41,7 @@ export async function addressesOf(namespace: TestNamespace, name: string): Promi
   return (loadBalancer?.ingress ?? []).map(({ ip, hostname }) => ip ?? hostname).join(' ');
 }
 
-/** Who writes status in tests and is no operator. */
+/** The field manager for status that tests write themselves. */
 const somebody = 'somebody-else';
 
 export interface AuditLine {

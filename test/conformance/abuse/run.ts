@@ -1,15 +1,14 @@
-// The suite `abuse`: every row of the abuse table against a real proxy process over TLS. While one hostile connection
-// after the other does its worst for some seconds, a second client makes 20 requests a second. A row passes when
+// The suite `abuse`: runs each row of the abuse table against a real proxy process over TLS. Hostile connections attack
+// one after the other for a few seconds, while a second client sends 20 requests per second. A row passes when
 //
 // - each hostile connection is told GOAWAY(ENHANCE_YOUR_CALM or PROTOCOL_ERROR) or is closed,
 // - the back end saw no more of its requests than the row says,
 // - the proxy grew by less than 64 MB and is back within 30 s,
 // - no request of the second client failed, and its p99 is less than three times what it was in quiet.
 //
-// The machine's noise has floors: a quiet p99 under 20 ms counts as 20 ms, and `back` means within 24 MB of before. A row
-// that misses nothing but the p99, or is not back, is made again, twice at most, with the quiet and the memory measured
-// anew: what an attack does to others it does every time, and what leaks grows every time, while a heap that was not
-// collected yet does not. With `--latency told`, as on a machine that is shared, the p99 is printed and not judged.
+// To allow for noise, a baseline p99 under 20 ms counts as 20 ms, and `back` means within 24 MB of the earlier value. A
+// row that only misses the p99 or is not back is repeated up to twice with new baselines: real slowdowns and leaks
+// recur, but uncollected garbage does not. With `--latency told`, for shared machines, the p99 is only printed.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,8 +33,8 @@ const rows: readonly Attack[] = [...http2Attacks, ...http1Attacks, ...originAtta
 const quietSeconds = 10;
 const triesAgain = 2;
 /**
- * An attack that is over sooner is made again; samples of the second client are then enough for a p99 of sorts. Where
- * nobody judges it, fewer will do.
+ * Shorter attacks are repeated, so that the second client has enough samples for a rough p99. Fewer are enough if the
+ * p99 is only printed.
  */
 const leastSeconds = { judged: 5, told: 2 };
 const betweenMs = 250;

@@ -1,6 +1,6 @@
-// The suite `autobahn`: its fuzzing client judges an origin (npm `ws`) directly and through the gateway. What it says
-// of each case must be the same: a tunnel adds nothing, mends nothing and takes nothing away. Cases that the origin
-// fails by itself, it must fail alike. Compression (sections 12 and 13) is between client and origin; it is not asked.
+// The suite `autobahn`: its fuzzing client tests an origin (npm `ws`) both directly and through the gateway. Each case
+// must have the same result both ways, failures included, because a tunnel changes nothing. Sections 12 and 13 are
+// skipped: compression only concerns client and origin.
 
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
-// The suites `grpc-interop` and `grpc-interop-tls`: grpc-go's own client asks grpc-go's own server through the gateway,
-// in cleartext by prior knowledge and over TLS by ALPN; the pool speaks cleartext HTTP/2 to the server.
+// The suites `grpc-interop` and `grpc-interop-tls`: grpc-go's client calls its server through the gateway, in cleartext
+// with prior knowledge and over TLS with ALPN. The pool uses cleartext HTTP/2.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

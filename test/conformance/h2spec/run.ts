@@ -1,5 +1,5 @@
-// The suites `h2spec` and `h2spec-tls`: what it says of a whole gateway before an origin that answers at once, in
-// cleartext by prior knowledge and over TLS by ALPN, strict cases included. It judges the server role only.
+// The suites `h2spec` and `h2spec-tls`: run h2spec, with its strict cases, against a gateway whose origin responds at
+// once, in cleartext with prior knowledge and over TLS with ALPN. They only test the server role.
 
 import { startJudged } from '../gateway.ts';
 import { startOrigin } from '../origin.ts';

@@ -1,5 +1,5 @@
-// Names, values and split points of a case, drawn from a seed: the same seed gives the same bytes, so a failure can be
-// played again. A row that only holds for the words in the checklist does not hold.
+// Random names, values and split points for a case, so that rows do not pass only for fixed inputs. The same seed gives
+// the same bytes, so a failure can be reproduced.
 
 const small = 'abcdefghijklmnopqrstuvwxyz';
 const visible = `${small}ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!#$%&'*+-.^_|~/?=@()`;
@@ -11,7 +11,7 @@ export class Draw {
   constructor(seed: number) {
     this.seed = seed >>> 0;
     this.state = this.seed;
-    // Neighbouring seeds begin with neighbouring numbers.
+    // Similar seeds would otherwise start with similar numbers.
     for (let i = 0; i < 4; i++) this.below(2);
   }
 
@@ -29,7 +29,7 @@ export class Draw {
     return this.text(small, 3 + this.below(8));
   }
 
-  /** A field name that means nothing to anybody. */
+  /** A field name without special meaning. */
   name(): string {
     const word = this.word();
     return this.pick([`X-${word}`, `x-${word}-${this.word()}`, `X-${word.toUpperCase()}`]);
@@ -44,7 +44,7 @@ export class Draw {
     return `/${this.word()}/${this.word()}`;
   }
 
-  /** A body of any bytes, with the ones that parsers stumble over among them. */
+  /** A random body that includes bytes which often trip parsers. */
   body(): string {
     const bytes = Array.from({ length: 2 + this.below(40) }, () =>
       this.below(4) === 0 ? this.pick(['\r\n', '0', '\r\n\r\n', ':', 'GET / ']) : String.fromCharCode(this.below(256)),

@@ -1,4 +1,4 @@
-// The vocabulary of the rows: each gives an expectation, which says `` or what was seen instead.
+// The expectations that rows use. Each returns an empty string if it holds, else what was observed.
 
 import { type Message, valuesOf } from './messages.ts';
 import type { Expectation } from './row.ts';
@@ -30,7 +30,7 @@ export function either(...expectations: readonly Expectation[]): Expectation {
 
 // ── the client's side ──
 
-/** Statuses of all final answers, in order; the bytes are nothing but answers. */
+/** The statuses of all final responses, in order, with no other bytes between them. */
 export function answered(...statuses: readonly number[]): Expectation {
   return ({ client }) => {
     const got = client.answers.map(({ start }) => Number(start[1]));
@@ -48,7 +48,7 @@ export function statusIn(...statuses: readonly number[]): Expectation {
 
 export const closed: Expectation = ({ client }) => (client.ended ? '' : 'the connection stayed open');
 
-/** One answer of these, small, and the connection ends. */
+/** One small response with one of these statuses, then the connection closes. */
 export function refused(...statuses: readonly number[]): Expectation {
   return all(statusIn(...statuses), closed, ({ client }) => {
     if (client.answers.length !== 1) return `${client.answers.length} answers`;
@@ -81,7 +81,7 @@ export function answerFramed(framing: Message['framing'], index = 0): Expectatio
   };
 }
 
-/** The body broke off so that nobody can take it for the whole. */
+/** The body was aborted in a way that cannot be mistaken for a complete one. */
 export const brokenOff: Expectation = ({ client }) => {
   const answer = client.answers[0];
   if (answer === undefined) return client.error === '' && !client.ended ? 'nothing happened' : '';
@@ -108,7 +108,7 @@ export const untouched: Expectation = ({ origin }) => {
   return text === '' ? '' : `the origin got ${show(text.slice(0, 200))}`;
 };
 
-/** So many requests, and nothing but requests. */
+/** Exactly this many requests, and no other bytes. */
 export function originGot(count: number): Expectation {
   return ({ origin }) => {
     if (origin.problem !== '') return `the origin got no messages: ${origin.problem}`;
@@ -156,7 +156,7 @@ function fieldIs(message: Message | undefined, name: string, values: readonly st
   return show(got) === show(values) ? '' : `${what} has ${name} ${show(got)}, not ${show(values)}`;
 }
 
-/** Whatever of a request went upstream, it was cut off there: no whole request, and its connection ended. */
+/** The origin got no complete request, and any connection with a partial one was closed. */
 export const unfinished: Expectation = ({ origin }) => {
   const whole = origin.requests.filter((request) => request.whole);
   if (whole.length > 0) return `the origin got ${whole.length} whole requests`;

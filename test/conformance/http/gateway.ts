@@ -1,5 +1,5 @@
-// The gateway that the rows are asked of: operator and proxy in one process, objects from manifests, and as many lanes
-// as cases run side by side. Every lane has the same routes.
+// The gateway under test: operator and proxy in one process, with one lane for each concurrent case. All lanes have the
+// same routes.
 
 import { readFileSync } from 'node:fs';
 import { manifest, mock, object, pipeline, proxying, route } from '#test/support/manifests.ts';
@@ -19,7 +19,7 @@ export interface Gateway extends AsyncDisposable {
   log(text: string): Promise<readonly string[]>;
 }
 
-/** What `hasty` means: rows about time-outs are over in seconds. */
+/** The short timeouts of `hasty`, which let rows about timeouts finish in seconds. */
 const hastyLimits: Partial<ConnectionLimits> = { headerTimeout: 400, bodyTimeout: 400 };
 const hastyKeepAlive = '400ms';
 

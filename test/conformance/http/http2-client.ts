@@ -1,5 +1,5 @@
-// The client of rows about HTTP/2: frames as bytes, valid or not, and what the frames that came back say. Field blocks
-// go out as plain literals, so any name and value can be sent.
+// The client for rows about HTTP/2. It sends raw frames, valid or not, and decodes the ones it receives. Field blocks
+// are sent as plain literals, so any name and value is possible.
 
 import { HpackDecoder } from '#proxy/http2/hpack-decoder.ts';
 import { type Fields, fieldBlock, frame } from '#test/support/http2-peer.ts';

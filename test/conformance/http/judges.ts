@@ -1,6 +1,5 @@
-// The second, independent judges: what reached the origin is read again by Node's own parser, Python's h11 and Go's
-// net/http. All must see the messages and bodies that this suite's reader sees. Trailers are compared with those of
-// h11 and Go.
+// Independent checks: Node's parser, Python's h11 and Go's net/http parse the bytes that reached the origin. All must
+// see the same messages and bodies as this suite's reader. Trailers are only compared with h11 and Go.
 
 import { execFile } from 'node:child_process';
 import { METHODS } from 'node:http';
@@ -26,7 +25,7 @@ interface Judgement {
 /** Node's parser knows a closed list of methods; any token is a method (RFC 9110 9.1). */
 const nodeKnowsNot = 'HPE_INVALID_METHOD';
 
-/** Differences, one line each. `judges` names who has read. */
+/** Returns one line per difference. `judges` lists the parsers that were used. */
 export async function askJudges(recorded: readonly Recorded[]): Promise<{ judges: string[]; differences: string[] }> {
   const [python = '', go = ''] = await install('judges');
   const own = recorded.map(({ text }) => ownReading(text));

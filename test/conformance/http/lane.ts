@@ -1,6 +1,6 @@
-// A lane is one port of the gateway and the origin behind it, used by one case at a time. The origin is nothing but
-// sockets: it records every byte, and what it answers is the case's part. Between two cases a lane is flushed: a
-// request of its own goes all the way and back, so that whatever the case had set off before has arrived.
+// A lane is one port of the gateway and the origin behind it, used by one case at a time. The origin is a raw socket
+// server that records every byte; the case decides how it responds. Between cases a request is sent through the lane,
+// to make sure that everything from the previous case has arrived.
 
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { readRequests } from './messages.ts';
@@ -22,7 +22,7 @@ export async function writeCut(socket: Socket, text: string, cuts: Cuts): Promis
   }
 }
 
-/** What a lane tells whoever plays a case on it. */
+/** The callbacks of the case that runs on a lane. */
 export interface LaneUser {
   readonly cuts: Cuts;
   /** Called when more has arrived on the connection, or it ended. */

@@ -1,5 +1,5 @@
-// Reads HTTP/1.1 messages out of recorded bytes, one character per byte. It is this suite's own judge and shares no
-// code with the product: what it cannot read to the letter is a problem, never repaired.
+// Parses HTTP/1.1 messages from recorded bytes, one character per byte. It shares no code with the product, and reports
+// anything that is not strictly valid instead of repairing it.
 
 export interface Message {
   /** The three parts of the first line. */
@@ -9,7 +9,7 @@ export interface Message {
   readonly framing: 'none' | 'length' | 'chunked' | 'close';
   readonly body: string;
   readonly trailers: readonly (readonly [name: string, value: string])[];
-  /** Something of the chunk lines beside sizes. */
+  /** Whether chunk lines had anything besides sizes. */
   readonly extensions: boolean;
   /** False when the bytes end inside it. */
   readonly whole: boolean;
@@ -17,7 +17,7 @@ export interface Message {
 
 export interface Reading {
   readonly messages: readonly Message[];
-  /** `` or why the bytes are no messages. */
+  /** Empty, or why the bytes are not valid messages. */
   readonly problem: string;
 }
 

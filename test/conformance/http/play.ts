@@ -1,5 +1,5 @@
-// Plays one case on a lane: the client's bytes, cut as asked, what the origin does, and in the end what both sides
-// have seen. It judges nothing.
+// Runs one case on a lane: sends the client's bytes, split as requested, drives the origin, and returns what both sides
+// saw. It checks nothing itself.
 
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -72,7 +72,7 @@ export class ClientSide {
     return readAnswers(this.text, { heads: this.heads, ended: this.ended && this.error === '' });
   }
 
-  /** Resolves when `holds`, when the connection has ended, or when patience is over. */
+  /** Resolves when `holds` is true, the connection has ended, or the timeout has passed. */
   async until(holds: () => boolean): Promise<void> {
     const late = Promise.withResolvers<void>();
     const timer = setTimeout(() => late.resolve(), patienceMs);

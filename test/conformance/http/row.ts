@@ -1,5 +1,5 @@
-// What a row of the checklist is in this suite: the bytes of the client, what the origin does, and what must then have
-// been seen on both sides. Rows are data; how a case is played is play.ts, what became of it is verdict.ts.
+// The type of a checklist row: what the client sends, what the origin does, and what both sides must see. Rows are
+// data; play.ts runs them and verdict.ts evaluates the results.
 
 import type { Draw } from './draw.ts';
 import type { ClientSide, OriginSide } from './play.ts';
@@ -17,7 +17,7 @@ export interface Row {
   readonly cases: (draw: Draw) => readonly Case[];
   /** What a reader of the verdict should know. */
   readonly note?: string;
-  /** Unmet on purpose: the decision. Such a row fails the run when it passes. */
+  /** Why the row is unmet on purpose. Such a row fails the run if it passes. */
   readonly decision?: string;
 }
 
@@ -48,13 +48,13 @@ export interface Case {
   readonly world?: 'usual' | 'hasty';
   /** Where the client connects to, and so what its address is. Default: 127.0.0.1. */
   readonly address?: '127.0.0.1' | '::1';
-  /** The client's own address, when another than the one it connects to: the gateway takes a PROXY header of it. */
+  /** The client's source address, if it differs from the destination. The gateway accepts a PROXY header from it. */
   readonly from?: typeof relayAddress;
   /** Over TLS, with this name in the handshake and what ALPN offers. */
   readonly tls?: { readonly servername: string; readonly protocol: 'http/1.1' | 'h2' };
-  /** Not cut into pieces: what it is about is time, or its size. */
+  /** Sent in one piece, because the case is about timing or size. */
   readonly whole?: boolean;
-  /** What reached the origin is no sequence of messages: a tunnel, or cut off on purpose. */
+  /** The origin does not receive whole messages: the case is a tunnel, or is cut off on purpose. */
   readonly unjudged?: boolean;
   readonly expect: readonly Expectation[];
 }
@@ -68,7 +68,7 @@ export interface Seen {
     readonly text: string;
     readonly interim: readonly Message[];
     readonly answers: readonly Message[];
-    /** `` or why its bytes are no answers. */
+    /** Empty, or why its bytes are not valid responses. */
     readonly problem: string;
     readonly ended: boolean;
     /** Code of the socket's error. */

@@ -1,5 +1,5 @@
-// The calibrated rows once each, uncut, with the other tests: what breaks one of them is told before the whole suite
-// (`npm run test:conformance`) runs.
+// Runs each calibrated row once, unsplit, with the other tests, so that regressions show before the whole suite (`npm
+// run test:conformance`) runs.
 
 import { expect, it } from 'vitest';
 import { rows } from './rows/index.ts';

@@ -1,5 +1,5 @@
-// The suites `http` and `http-judges` of `npm run test:conformance`: rows with the table, and what others read in the
-// bytes that reached the origin.
+// The suites `http` and `http-judges` of `npm run test:conformance`. The first runs the rows and writes their table;
+// the second gives the bytes that reached the origin to other parsers.
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,5 +1,5 @@
-// Asks every row of a real gateway: each case whole, byte by byte, and cut at random places, every time with other
-// names and values. Several lanes work side by side. What reached the origin is kept for the judges.
+// Runs every row against a real gateway, on several lanes in parallel. Each case is sent whole, byte by byte and split
+// at random, each time with new names and values. The bytes that reached the origin are kept for judges.ts.
 
 import { Draw } from './draw.ts';
 import { type Gateway, startGateway } from './gateway.ts';
@@ -13,7 +13,7 @@ type Mode = (typeof modes)[number];
 
 /** One byte at a time only up to here. */
 const maxBytewise = 4000;
-/** As with tests of sockets (vitest.config.ts): in CI a case that misses is played once more, and told. */
+/** As with socket tests (vitest.config.ts), CI retries a failed case once and reports that. */
 const triesAgain = process.env['CI'] === 'true';
 const lanes = 4;
 const hastyLanes = 3;

@@ -1,19 +1,19 @@
-// What became of each row, and whether the run as a whole may pass: a miss that is not listed fails it, and so do a
-// listed row that passes, and more than five unmet ones. Rows of parts that are not built are told and count as unmet;
-// each unmet row has a reason that cites the section, as `9110 7.6.1` does.
+// Evaluates each row and the whole run. The run fails if an unlisted row fails, a listed row passes, or more than five
+// are unmet. Rows for features that do not exist count as unmet. Each unmet row needs a reason that cites a section,
+// such as `9110 7.6.1`.
 
 import type { LaterRow, Row } from './row.ts';
 
 export const total = 160;
 /** The rows that were measured on other proxies; none of them may be listed. */
 export const calibrated = 66;
-/** Of the others, at most. */
+/** Maximum number of other rows that may be unmet. */
 const maxUnmet = 5;
 const citation = /\b\d{4} \d+(\.\d+)*/;
 
 export interface RowResult {
   readonly row: Row;
-  /** Wrong in one case and cut or another; empty = it holds. */
+  /** Failures, by case and split; empty if the row passes. */
   readonly wrongs: readonly string[];
   /** Cases played. */
   readonly played: number;
@@ -82,8 +82,8 @@ export function table(verdicts: readonly Verdict[]): string {
     '',
     '# HTTP: row by row',
     '',
-    `${metOf(verdicts)} of ${total}; of the ${calibrated} calibrated rows ${metOf(first)}. Each row is asked of a whole gateway`,
-    'over raw sockets on both sides, with drawn names and values, whole, byte by byte and cut at random places.',
+    `${metOf(verdicts)} of ${total} rows are met, including ${metOf(first)} of the ${calibrated} calibrated ones. Each row runs against a whole gateway`,
+    'over raw sockets on both sides, with random names and values, sent whole, byte by byte and split at random.',
     '',
     '| Row | Id | Source | Verdict | Note |',
     '| --- | --- | --- | --- | --- |',

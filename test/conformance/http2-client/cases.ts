@@ -1,4 +1,4 @@
-// What is asked of each origin. A case says `` or what is wrong.
+// The cases that run against each origin. A case returns an empty string, or what is wrong.
 
 import { createHash } from 'node:crypto';
 import type { Asker, Heard } from './asker.ts';
@@ -23,7 +23,7 @@ function factsOf({ text }: Heard): Readonly<Record<string, unknown>> {
   return JSON.parse(text) as Record<string, unknown>;
 }
 
-/** Members of what Go says of the request. */
+/** Fields of the Go origin's description of the request. */
 async function facts(asked: Promise<Heard>, wanted: Readonly<Record<string, unknown>>): Promise<string> {
   const heard = await asked;
   if (heard.status !== 200) return differs(heard, { status: 200 });

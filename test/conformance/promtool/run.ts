@@ -1,4 +1,4 @@
-// The suite `promtool`: the metrics page of a proxy that has served all sorts of traffic must give it nothing to say.
+// The suite `promtool`: promtool must find no problems in the metrics of a proxy that has served mixed traffic.
 
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';

@@ -1,7 +1,6 @@
-// The suite `slowhttptest`: 500 connections of each of its four slow attacks, by the tool's own probe and by a client
-// of ours that asks five times a second, each time on a new connection. Every probe must be answered in time. Slow
-// heads and slow bodies must also be closed before the attacker gives up; a slow reader that takes something now and
-// then may stay.
+// The suite `slowhttptest`: runs its four slow attacks with 500 connections each. The tool's probe and our own client,
+// which opens five connections per second, must get all responses in time. The gateway must close connections with slow
+// headers or bodies before the attacker gives up. A slow reader that makes some progress may stay.
 
 import { connect } from 'node:net';
 import { stripVTControlCharacters } from 'node:util';
@@ -11,7 +10,7 @@ import type { Suite, SuiteResult } from '../suite.ts';
 import { install, runTool } from '../tool.ts';
 
 const attackSeconds = 30;
-/** Of one probe, ours and the tool's. */
+/** Timeout of one probe, both ours and the tool's. */
 const patienceMs = 3000;
 const betweenProbesMs = 200;
 

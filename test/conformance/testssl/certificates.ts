@@ -1,5 +1,5 @@
-// Certificates as a public authority issues them, made with openssl: the gateway's own maker leaves out what only a
-// judge looks for, the place of a revocation list. So nothing that testssl says has to be put aside.
+// Certificates like those of a public CA, created with openssl. Unlike the gateway's own, they have a CRL distribution
+// point, so no finding of testssl has to be ignored.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -35,7 +35,7 @@ subjectAltName = DNS:${host}, IP:127.0.0.1
 crlDistributionPoints = URI:http://authority.test/list.crl
 `;
 
-/** In `dir`; good for 90 days, of an authority that is made with it. */
+/** Writes it to `dir`. It is valid for 90 days and issued by a new CA. */
 export async function issue(dir: string, kind: KeyKind): Promise<Issued> {
   const file = (name: string): string => path.join(dir, `${kind}-${name}`);
   const [settings, caFile] = [file('settings'), file('ca.pem')];

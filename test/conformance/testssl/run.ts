@@ -1,6 +1,6 @@
-// The suite `testssl`: what it says of a TLS port with its defaults, once with an ECDSA and once with an RSA
-// certificate, everything that it can judge. A finding of MEDIUM or worse fails; so does what it could not find out,
-// and a part that it did not come to. Headers that protect pages are an application's: the origin sends them.
+// The suite `testssl`: runs all checks against a TLS port with default settings, once with an ECDSA and once with an
+// RSA certificate. Findings of MEDIUM or worse fail, as do inconclusive or missing checks. Security headers are up to
+// the application, so the origin sends them.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,7 +18,7 @@ const excluded: Readonly<Record<string, string>> = {
   engine_problem: 'about the openssl that testssl itself uses on this machine',
 };
 
-/** One finding of each part: a run without them is not whole. */
+/** One finding from each section, to detect incomplete runs. */
 const parts = [
   'SSLv2',
   'TLS1_2',
@@ -49,8 +49,8 @@ const parts = [
 ];
 
 /**
- * The tickets of TLS 1.3 come after the handshake. testssl lets its client hang up right then, so that it often has none
- * to come back with and finds no more out: this one waits for them.
+ * TLS 1.3 sends tickets after the handshake. testssl disconnects right then, so it often has no ticket to test
+ * resumption with. This wrapper waits for the tickets.
  */
 const patientOpenssl = `#!/usr/bin/env bash
 case " $* " in
@@ -96,7 +96,7 @@ async function judge(command: string, kind: KeyKind, originPort: number): Promis
   const report = path.join(folder.path, 'report.json');
   const openssl = path.join(folder.path, 'openssl');
   writeFileSync(openssl, patientOpenssl, { mode: 0o755 });
-  // No look-ups of names, nothing asked of others than the port.
+  // No DNS lookups, and no connections except to the port.
   const offline = ['--nodns', 'none', '--ip', '127.0.0.1', '--openssl', openssl];
   const output = ['--quiet', '--warnings', 'off', '--color', '0', '--jsonfile', report];
   const target = `https://${host}:${gateway.tlsPort}`;

@@ -1,5 +1,5 @@
-// The suite `wycheproof`: Google's test vectors for JSON Web Signatures, asked of what checks tokens. They are about signatures,
-// so what a payload says does not matter.
+// The suite `wycheproof`: runs Google's test vectors for JSON Web Signatures against our token verification. They only
+// test signatures, so payloads do not matter.
 
 import { readFileSync } from 'node:fs';
 import { JwtKeyError, JwtKeys, keysOfSet, secretKeys } from '#proxy/jwt/keys.ts';
@@ -52,7 +52,7 @@ export const wycheproof: Suite = {
   },
 };
 
-/** Some groups have a key that is not one. */
+/** Some groups have an invalid key. */
 function keysOf(jwk: Jwk): JwtKeys {
   try {
     if (jwk.kty !== 'oct') return keysOfSet(JSON.stringify({ keys: [jwk] }));

@@ -22,18 +22,18 @@ export type Ending = 'told' | 'closed' | 'served' | 'open';
 
 export interface Attack {
   readonly id: string;
-  /** What it is known as. */
+  /** The common name of the attack. */
   readonly known: string;
   readonly protocol: 'http1' | 'http2';
   /** Requests of it that may reach the back end, at most. */
   readonly requests: number;
   readonly ends: readonly Ending[];
-  /** Seconds until the gateway has to have ended it: for those that only a time-out ends, longer than the flood. */
+  /** Seconds within which the gateway must close it. Longer than the flood for attacks that only a timeout ends. */
   readonly patience: number;
   run(place: Place): Promise<Ending>;
 }
 
-/** Nobody floods for longer. */
+/** Maximum duration of a flood. */
 export const floodMs = 10_000;
 
 /** `raw` is what is under TLS, or the same. */
@@ -51,7 +51,7 @@ export async function openSocket(
   return { socket, raw };
 }
 
-/** Says nothing by itself: no acknowledgements. */
+/** Sends nothing automatically, not even acknowledgements. */
 export async function openPeer(place: Place): Promise<Http2Peer> {
   const { socket } = await openSocket(place, 'http2');
   const peer = new Http2Peer(socket);
@@ -59,7 +59,7 @@ export async function openPeer(place: Place): Promise<Http2Peer> {
   return peer;
 }
 
-/** Sends what `piece` gives, so many times, for as long as it is listened to and no longer than `floodMs`. */
+/** Sends the result of `piece` this many times, while the peer reads and for at most `floodMs`. */
 export async function flood(socket: Socket, times: number, piece: (i: number) => Buffer): Promise<void> {
   const end = performance.now() + floodMs;
   for (let i = 0; i < times && !isOver(socket) && performance.now() < end; i++) {

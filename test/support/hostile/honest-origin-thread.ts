@@ -1,4 +1,4 @@
-// The honest back end, away from the attacker: it would wait for his loop otherwise, and the second client with it.
+// The well-behaved backend. It has its own thread, so that the attacker's event loop does not delay its responses.
 
 import { parentPort } from 'node:worker_threads';
 import { Leavers, MixedOrigin } from '#test/chaos/mixed-origin.ts';

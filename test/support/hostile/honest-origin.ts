@@ -1,4 +1,4 @@
-// The handle of the back end beside the attacker.
+// Controls the thread of the well-behaved backend.
 
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';

@@ -1,5 +1,5 @@
-// Back ends that attack the gateway: whoever asks one for a path gets the attack of that name. Over HTTP/1.1 bytes go
-// out as they are; over HTTP/2 frames do. The client that asked is owed a clean failure, and nobody else notices.
+// Backends that attack the gateway with raw HTTP/1.1 bytes or HTTP/2 frames. The request path selects the attack. The
+// requesting client must get a clean failure, and other clients must not be affected.
 
 import { connect as connectHttp2 } from 'node:http2';
 import type { Socket } from 'node:net';

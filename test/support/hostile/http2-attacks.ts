@@ -1,11 +1,11 @@
-// The attacks on HTTP/2 that have a name or a number, one connection each.
+// Well-known attacks on HTTP/2, one connection each.
 
 import { errorCode, flag, frameType, setting } from '#proxy/http2/frames.ts';
 import { http2Limits } from '#proxy/http2/limits.ts';
 import { fieldBlock, frame, Http2Peer, number, type Fields } from '#test/support/http2-peer.ts';
 import { endingOf, flood, openPeer, openSocket, within, type Attack, type Ending, type Place } from './attack.ts';
 
-/** What patience with resets lets through in the time that a flood may take. */
+/** The number of resets that the reset limit allows during one flood. */
 const someRequests = http2Limits.resetBurst + http2Limits.resetsPerSecond * 10;
 
 function fieldsOf({ host }: Place, method = 'GET', path = '/hostile'): Fields {
@@ -60,7 +60,7 @@ function attack({
   };
 }
 
-/** Requests that are made and spoilt at once, 50,000 frames at most. */
+/** Requests that are opened and immediately broken, 50,000 frames at most. */
 function spoilt(id: string, known: string, spoil: (stream: number, place: Place) => Buffer): Attack {
   return attack({
     id,
@@ -76,7 +76,7 @@ function spoilt(id: string, known: string, spoil: (stream: number, place: Place)
   });
 }
 
-/** Frames that move nothing, 100,000 at most, beside one request that is under way. */
+/** Frames without effect, 100,000 at most, next to one request in progress. */
 function idle(id: string, known: string, each: Buffer): Attack {
   return attack({
     id,

@@ -1,6 +1,5 @@
-// The client beside the attacker, in a thread of its own so that it is not the attacker's load that it measures: 20
-// requests a second over one kept TLS connection, each answer compared. It is told when a span begins, and says at its
-// end how long answers took and how many were not as they should be.
+// The well-behaved client. It has its own thread, so that it does not measure the attacker's CPU use. It sends 20
+// requests per second over one TLS connection, and reports latencies and wrong responses for each interval.
 
 import { Agent, request } from 'node:https';
 import { parentPort, workerData } from 'node:worker_threads';

@@ -1,4 +1,4 @@
-// The handle of the client beside the attacker.
+// Controls the thread of the well-behaved client.
 
 import { Worker } from 'node:worker_threads';
 import type { SecondClientStart, Span } from './second-client-thread.ts';

@@ -1,4 +1,4 @@
-// The chunked coding: rows 30 to 33, 96 to 101. Its lines are read and forgotten, only data and trailers go on.
+// Chunked transfer coding: rows 30 to 33, 96 to 101. Chunk lines are dropped; only data and trailers are forwarded.
 
 import { originBody, originField, originLacks, refused, served, unfinished } from '../expectations.ts';
 import type { Draw } from '../draw.ts';

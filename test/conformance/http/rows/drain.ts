@@ -1,4 +1,4 @@
-// The end of a gateway: row 140. It has a gateway of its own, because the others have to go on.
+// Graceful shutdown: row 140. It has its own gateway, because the others must keep running.
 
 import { errorCode, frameType, lastStreamId } from '#proxy/http2/frames.ts';
 import { uint31, uint32 } from '#proxy/http2/frame-reader.ts';
@@ -12,7 +12,7 @@ import type { Row } from '../row.ts';
 
 const streams = Array.from({ length: 10 }, (_, index) => 1 + 2 * index);
 
-/** `` when ten streams that are open when the gateway is told to end all get their answers. */
+/** Passes if ten streams that are open when the shutdown starts all get their responses. */
 async function drainTen(draw: Draw): Promise<string> {
   const body = draw.body();
   const port = await reservePort();

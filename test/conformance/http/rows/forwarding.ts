@@ -1,5 +1,4 @@
-// What fields become on their way, what is told about the client, and what is logged: rows 59 to 61, 112, 119 to 123,
-// 125, 146, 157, 159, 160.
+// Header forwarding, client information and logging: rows 59 to 61, 112, 119 to 123, 125, 146, 157, 159, 160.
 
 import { answerBody, answered, answerField, originField, originGot, originLacks, served } from '../expectations.ts';
 import { valuesOf } from '../messages.ts';
@@ -124,7 +123,7 @@ export const forwarding: readonly Row[] = [
     row: 121,
     id: 'xff-append',
     source: '7239',
-    note: 'the peer is not trusted: what it says about itself is replaced',
+    note: 'the peer is not trusted, so its forwarding headers are replaced',
     cases: (draw) => [
       {
         client: get('/', `${draw.cased('X-Forwarded-For')}: 1.1.1.${draw.below(255)}`, 'X-Forwarded-For: 2.2.2.2'),
@@ -252,7 +251,7 @@ export const forwarding: readonly Row[] = [
     row: 159,
     id: 'retry-after',
     source: '6585 4',
-    note: 'by the limiter; the breaker asks it again when it acts',
+    note: 'tested with the rate limiter',
     cases: () => [
       {
         client: get('/limited') + get('/limited'),

@@ -1,4 +1,4 @@
-// What belongs to one connection stays there: rows 1 to 9.
+// Hop-by-hop headers: rows 1 to 9.
 
 import { answerField, originField, originLacks, all, served } from '../expectations.ts';
 import type { Row } from '../row.ts';

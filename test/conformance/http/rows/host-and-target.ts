@@ -1,4 +1,4 @@
-// Which host a request is for, and what for: rows 10 to 17, 57, 58, 67 to 82.
+// Host and request target: rows 10 to 17, 57, 58, 67 to 82.
 
 import {
   all,
@@ -182,7 +182,7 @@ export const hostAndTarget: readonly Row[] = [
     id: 'fwd-absolute-emptypath',
     source: '9112 3.2.4',
     decision:
-      'To its clients the gateway is the origin server: `OPTIONS *` is about itself and answered here (9110 9.3.7, and Easegress does so); nothing goes upstream.',
+      'For its clients the gateway is the origin server, so it answers `OPTIONS *` itself (9110 9.3.7), as Easegress does.',
     cases: (draw) => [
       {
         client: message(`OPTIONS ${draw.pick(['http', 'HTTP'])}://a.test HTTP/1.1`, ['Host: a.test']),
@@ -251,10 +251,10 @@ export const hostAndTarget: readonly Row[] = [
     row: 82,
     id: 'target-dotdot',
     source: '3986 5.2.4',
-    note: 'dot segments are ordinary text in the decision and upstream; `/admin` has a route of its own',
+    note: 'dot segments are resolved neither for routing nor upstream; `/admin` has a route of its own',
     cases: (draw) => {
       const word = draw.word();
-      // What the router reads as /admin is decided there; what it does not goes upstream byte for byte.
+      // Targets that the router reads as /admin match that route; all others are forwarded byte for byte.
       const spellings = [`/${word}/../admin`, `/${word}/%2e%2e/admin`, `/${word}/..;/admin`, '//admin', '/./admin'];
       return [
         ...spellings.map((text): Case => ({

@@ -17,7 +17,7 @@ interface Place {
   readonly origin: Http2Origin;
 }
 
-/** Says `` or what is wrong. */
+/** Returns an empty string, or what is wrong. */
 type Script = (place: Place, draw: Draw) => Promise<string>;
 
 const ok: Fields = [[':status', '200']];
@@ -31,7 +31,7 @@ async function playOwn(script: Script, draw: Draw): Promise<string> {
   const web = manifest(server('web', port, [route('/', 'up')]), up);
   await using _world = await startWorld({ manifests: { 'web.yaml': web }, via: 'in-process', threads: 0 });
   await using client = Http2Peer.client(port).hello([[setting.enablePush, 0]]);
-  // Awaited here: what it uses lives no longer than this.
+  // Awaited here, because its resources are disposed of at the end of this scope.
   return await script({ client, origin }, draw);
 }
 

@@ -1,4 +1,4 @@
-// Limits, time-outs and sides that leave: rows 83, 91, 92, 105 to 110, 158.
+// Limits, timeouts and disconnects: rows 83, 91, 92, 105 to 110, 158.
 
 import {
   answerBody,
@@ -150,7 +150,7 @@ export const limits: readonly Row[] = [
     row: 108,
     id: 'idle-header-timeout',
     source: '9110 15.5.9',
-    note: 'asked with a limit of 0.4 s; the default is 15 s',
+    note: 'tested with a limit of 0.4 s; the default is 15 s',
     cases: (draw) => [
       {
         client: async (client) => {
@@ -180,7 +180,7 @@ export const limits: readonly Row[] = [
     row: 109,
     id: 'keepalive-idle',
     source: '9112 9.5',
-    note: 'asked with `keepAliveTimeout: 400ms`',
+    note: 'tested with `keepAliveTimeout: 400ms`',
     cases: (draw) => [
       {
         client: get(draw.path()),
@@ -228,7 +228,7 @@ export const limits: readonly Row[] = [
     row: 158,
     id: 'timeouts-map',
     source: '9110 15.6',
-    decision: 'No connection is 503, as in Easegress, whose users see it, where 9110 15.6.3 has 502.',
+    decision: 'A failed connection gives 503, which users of Easegress expect, although 9110 15.6.3 has 502.',
     cases: (draw) => [
       { name: 'connection refused', client: get(`/nowhere/${draw.word()}`), whole: true, expect: [answered(502)] },
       {

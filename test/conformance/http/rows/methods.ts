@@ -142,7 +142,7 @@ export const methods: readonly Row[] = [
     row: 84,
     id: 'version-bad',
     source: '9112 2.3',
-    note: 'what names no HTTP at all may be closed without a word',
+    note: 'a request that is not HTTP at all may be closed without a response',
     cases: (draw) =>
       [
         'HTTP/1.2',

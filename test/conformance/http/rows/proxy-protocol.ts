@@ -1,4 +1,4 @@
-// What a balancer says about its client in front of the first request: row 124.
+// The PROXY protocol: row 124.
 
 import { closed, originField, originGot, served, untouched } from '../expectations.ts';
 import type { Case, Row } from '../row.ts';
@@ -12,7 +12,7 @@ function block(verb: number, family: number, body: string): string {
   return `\r\n\r\n\0\r\nQUIT\n${String.fromCharCode(verb, family, body.length >> 8, body.length & 255)}${body}`;
 }
 
-/** The address is the client's for whoever asks: the origin sees it in X-Forwarded-For. */
+/** The address counts as that of the client, so the origin sees it in X-Forwarded-For. */
 function used(name: string, header: string, address: string, target: string): Case {
   return {
     name,

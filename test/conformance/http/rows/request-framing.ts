@@ -247,7 +247,7 @@ export const requestFraming: readonly Row[] = [
     row: 94,
     id: 'hdr-underscore',
     source: '9110 5.1',
-    note: 'forwarded as it came, a name of its own',
+    note: 'forwarded unchanged, as a distinct name',
     cases: (draw) => {
       const value = draw.value();
       return [

@@ -1,4 +1,4 @@
-// What TLS settles for HTTP: rows 144 and 145.
+// Where TLS affects HTTP: rows 144 and 145.
 
 import { all, answered, originField, originGot, untouched } from '../expectations.ts';
 import { head, headers, http2Client, readFrames } from '../http2-client.ts';
@@ -94,7 +94,7 @@ export const tls: readonly Row[] = [
         expect: [all(answered(200), originGot(1), originField('early-data', ['1']))],
       },
       {
-        // Whoever took the early data has to ask again, after its handshake (RFC 8470 5.2): not the gateway.
+        // Retrying early data after the handshake is up to the client, not the gateway (RFC 8470 5.2).
         name: 'an origin that takes none of it',
         client: message('GET / HTTP/1.1', ['Host: a.test', 'Early-Data: 1']),
         origin: (origin) => void origin.send(message('HTTP/1.1 425 Too Early', ['Content-Length: 0'])),

@@ -1,4 +1,4 @@
-// Upgrades: rows 62, 114 to 118. The tunnel is transparent: what the gateway does not speak it does not judge.
+// Upgrades: rows 62, 114 to 118. Tunnels are transparent: the gateway does not validate the protocol inside.
 
 import {
   answerBody,
@@ -161,7 +161,7 @@ export const tunnels: readonly Row[] = [
             else side.send(message('HTTP/1.1 403 Forbidden', [`Content-Length: ${body.length}`], body));
           },
           answers: 2,
-          // What follows a request for an upgrade is read by what was answered.
+          // The response decides how the bytes after an upgrade request are read.
           unjudged: true,
           expect: [answerBody(body), either(all(answered(403, 200), answerBody('next', 1)), answered(403))],
         },
