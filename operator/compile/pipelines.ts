@@ -261,37 +261,11 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
     pools[index] = filter.schema.pools?.(filter.spec) ?? [];
     if (filter.from !== null) sources.push(filter.from);
     results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
-    const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
-    const { values, missing, findings = [] } = resolved;
-    const taken = takePools(read, {
-      name: entry.name,
-      schema: filter.schema,
-      spec: resolved.spec ?? filter.spec,
-      values,
-      pipeline: input.key,
-      policies: spec.resilience,
-      sources: filter.from === null ? [source] : [source, filter.from],
-      imported: filter.imported,
-      place,
-      service: input.services?.[entry.name],
-    });
-    const asked = insideOf(read, filter, filter.from?.origin ?? object, place);
-    diagnostics.push(...taken.diagnostics, ...missing, ...findings, ...asked.refused);
-    incomplete ||= missing.length + asked.refused.length > 0;
-    units.push(...taken.units);
-    const { upstreams } = taken;
-    const retry = forwarderRetry(filter, spec.resilience, place);
-    if (retry.warning !== undefined) diagnostics.push(retry.warning);
-    const kept = valuesIn(read, filter.schema, taken.spec, values);
-    filters.push({
-      name: entry.name,
-      kind: filter.kind,
-      spec: taken.spec,
-      upstreams,
-      ...kept,
-      ...asked.content,
-      ...retry.content,
-    });
+    const compiled = compileFilter(read, filter, input, { name: entry.name, place });
+    diagnostics.push(...compiled.diagnostics);
+    incomplete ||= compiled.incomplete;
+    units.push(...compiled.units);
+    filters.push(compiled.content);
   });
   const flow = compileFlow(spec.flow, results, { object, path: `${path}.flow` });
   diagnostics.push(...flow.diagnostics);
@@ -310,6 +284,51 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
   const tooLarge = made.find(isTooLarge);
   if (tooLarge === undefined) return { units: made, diagnostics, sound: true };
   return { ...nothing, diagnostics: [...diagnostics, pipelineSizeFinding(tooLarge, content.filters, input)] };
+}
+
+interface CompiledFilter {
+  readonly content: PipelineContent['filters'][number];
+  /** The units of its pools. */
+  readonly units: readonly CompiledUnit[];
+  readonly diagnostics: readonly Diagnostic[];
+  /** Something that it refers to is missing or not allowed, so the pipeline must not run. */
+  readonly incomplete: boolean;
+}
+
+function compileFilter(
+  read: Reader,
+  filter: Exclude<ResolvedFilter, { readonly missing: Diagnostic }>,
+  input: PipelineInput,
+  { name, place }: { readonly name: string; readonly place: Place },
+): CompiledFilter {
+  const { source } = input;
+  const policies = input.spec.resilience;
+  const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
+  const { values, missing, findings = [] } = resolved;
+  const taken = takePools(read, {
+    name,
+    schema: filter.schema,
+    spec: resolved.spec ?? filter.spec,
+    values,
+    pipeline: input.key,
+    policies,
+    sources: filter.from === null ? [source] : [source, filter.from],
+    imported: filter.imported,
+    place,
+    service: input.services?.[name],
+  });
+  const asked = insideOf(read, filter, (filter.from ?? source).origin, place);
+  const retry = forwarderRetry(filter, policies, place);
+  const diagnostics = [...taken.diagnostics, ...missing, ...findings, ...asked.refused];
+  if (retry.warning !== undefined) diagnostics.push(retry.warning);
+  const { spec, upstreams, units } = taken;
+  const kept = valuesIn(read, filter.schema, spec, values);
+  return {
+    content: { name, kind: filter.kind, spec, upstreams, ...kept, ...asked.content, ...retry.content },
+    units,
+    diagnostics,
+    incomplete: missing.length + asked.refused.length > 0,
+  };
 }
 
 function pipelineSizeFinding(
