@@ -16,7 +16,7 @@ caddy_version=v2.11.9
 if ! "$root/caddy/caddy" build-info 2>/dev/null | grep -q "caddy/v2[[:space:]]$caddy_version"; then
   mkdir -p "$root/caddy"
   if ! command -v go >/dev/null; then
-    echo 'Caddy is built with Go 1.25 or newer, and there is none' >&2
+    echo 'building Caddy needs Go 1.25 or newer, which is not installed' >&2
     exit 1
   fi
   GOBIN="$root/caddy" GOFLAGS=-mod=mod go install "github.com/caddyserver/caddy/v2/cmd/caddy@$caddy_version"

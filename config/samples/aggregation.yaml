@@ -1,4 +1,4 @@
-# One response out of three, for which the servers are asked at the same time. Try:
+# Calls three servers in parallel and combines their responses. Try:
 #   curl http://home.localhost:8080/            body {"news":"9003","orders":"9002","users":"9001"}
 #   curl -d 'x=1' http://home.localhost:8080/   body {"news":"9003","orders":"9002","users":"9001"}
 apiVersion: easegress.megaease.com/v1alpha1
@@ -58,5 +58,5 @@ spec:
         {{- end }}
         headers:
           Content-Type: [application/json]
-        # toJson twice: the body is JSON, and a text of YAML.
+        # toJson twice: the body is JSON inside a YAML string.
         body: {{ $page | toJson | toJson }}

@@ -1,5 +1,5 @@
-# Server-sent events and other answers that come bit by bit: every piece is passed on as it comes, to clients of HTTP/1.1
-# and of HTTP/2. A client that leaves is known to the server within a second. Try:
+# Server-sent events and other streamed responses: each chunk is forwarded as it arrives, to clients of HTTP/1.1
+# and of HTTP/2. If a client disconnects, the server learns of it within a second. Try:
 #   curl -N -H 'Accept: text/event-stream' http://events.localhost:8080/news                       events 1 to 3
 #   curl -N -H 'Accept: text/event-stream' -H 'Last-Event-ID: 7' http://events.localhost:8080/news    events 8 to 10
 apiVersion: easegress.megaease.com/v1alpha1
@@ -25,5 +25,5 @@ spec:
       pools:
         - servers:
             - url: http://127.0.0.1:9001
-          # Until the answer begins. A stream may then be silent for `--upstream-idle` (5 min).
+          # Until the response starts. A stream may then be idle for `--upstream-idle` (5 min).
           timeout: 5s

@@ -1,4 +1,4 @@
-# TLS with HTTP/2, on a port of its own. The certificate signed itself, hence -k. Try:
+# TLS with HTTP/2, on a port of its own. The certificate is self-signed, hence -k. Try:
 #   curl -k https://localhost:8443/hello                       the certificate is chosen by the name
 #   curl -k --http1.1 https://www.localhost:8443/hello         one label in place of *
 #   curl -ik https://localhost:8443/other                      404: the certificate fits, no path does
@@ -9,10 +9,10 @@ metadata:
 spec:
   port: 8443
   https: true
-  # Without `tls` a port speaks TLS 1.2 and 1.3 as Mozilla's intermediate settings have it.
+  # Without `tls` a port offers TLS 1.2 and 1.3 with Mozilla's intermediate settings.
   tls:
     minVersion: TLSv1.2
-  # Labels join a certificate and its key. Everybody has this key: never use it for anything.
+  # The label pairs a certificate with its key. This key is public: never use it for anything else.
   certs:
     localhost: |
       -----BEGIN CERTIFICATE-----

@@ -1,4 +1,4 @@
-# An Ingress, with Kubernetes' own meaning: the longest path is taken, and hosts that have TLS go to https. Try:
+# An Ingress, with standard semantics: the longest path wins, and hosts with TLS redirect to HTTPS. Try:
 #   curl http://shop.localhost:8080/                           server 9001
 #   curl http://shop.localhost:8080/cart/7                     server 9002
 #   curl -i http://shop.localhost:8080/cartoon                 server 9001
@@ -93,7 +93,7 @@ endpoints:
 ports:
   - port: 9002
 ---
-# Everybody has this key: never use it for anything.
+# This key is public: never use it for anything else.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -1,4 +1,4 @@
-# Limits and trusted peers of a port, on a port of its own: they hold for everybody who shares it. Try:
+# Limits and trusted peers of a port, on a port of its own: they apply to all HTTPServers on it. Try:
 #   curl http://localhost:8081/api                               server sees /api
 #   curl http://localhost:8081/api -H 'X-Forwarded-For: 1.1.1.1'  server sees /api
 #   curl http://localhost:8081/other                             404: no path fits
@@ -11,11 +11,11 @@ spec:
   maxConnections: 1000
   # Longer than a load balancer in front keeps idle connections: Google's keep them for 600 s.
   keepAliveTimeout: 620s
-  # Whose X-Forwarded-For, Forwarded and X-Request-Id count; what others say of themselves is replaced.
+  # Peers whose X-Forwarded-For, Forwarded and X-Request-Id are trusted. For others they are replaced.
   trustedPeers:
     - 10.0.0.0/8
     - fd00::/8
-  # Whose connections begin with a PROXY header, such as a load balancer's. Nobody else may send one.
+  # Peers that start connections with a PROXY header, such as a load balancer. No others may send one.
   proxyProtocolFrom:
     - 192.0.2.10
   limits:
@@ -25,7 +25,7 @@ spec:
     bodyTimeout: 30s
     writeTimeout: 30s
     connectionLifetime: 1h
-    # Bytes a second that a request body has to come at.
+    # Minimum rate of a request body, in bytes per second.
     minBodyRate: 500
     # Header fields of a request.
     headerFields: 50

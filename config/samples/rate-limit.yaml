@@ -17,7 +17,7 @@ spec:
       urls:
         - url:
             prefix: /limited
-    # A filter of its own object, shared with other pipelines (shared-filter.yaml).
+    # A separate Filter object, shared with other pipelines (shared-filter.yaml).
     - name: proxy
       filterRef:
         name: echo-proxy

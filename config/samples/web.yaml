@@ -1,4 +1,4 @@
-# The server that the other samples hang on. Try:
+# The HTTPServer that routes to the other samples. Try:
 #   curl http://127.0.0.1:8080/                                the echo servers, in turn (round-robin.yaml)
 #   curl 'http://127.0.0.1:8080/api/v1/users?id=7'             rewritten: the server sees /v1/users?id=7
 #   curl -X DELETE http://127.0.0.1:8080/hello                 /hello is for GET, so the last path takes it

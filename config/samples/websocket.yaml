@@ -30,5 +30,5 @@ spec:
       pools:
         - servers:
             - url: http://127.0.0.1:9001
-          # Until the server has switched; the tunnel itself has no time-out but the one above.
+          # Until the server switches protocols. After that, only the idle timeout above applies.
           timeout: 5s

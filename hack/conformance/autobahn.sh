@@ -18,7 +18,7 @@ if ! [ -x "$cache/wstest" ]; then
     apt-get update -qq >&2
     site=$(mirror)
   fi
-  [ -n "$site" ] || { echo "apt knows no mirror of Debian" >&2 && exit 1; }
+  [ -n "$site" ] || { echo "apt has no Debian mirror configured" >&2 && exit 1; }
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $site bullseye main" >"$apt/sources.list"
   options=(-qq -o "Dir::Etc::sourcelist=$apt/sources.list" -o Dir::Etc::sourceparts=- -o "Dir::State::lists=$apt/lists"
     -o "Dir::Cache=$apt" -o APT::Sandbox::User=root)

@@ -7,7 +7,7 @@ set -euo pipefail
 [ $# -ge 2 ] || { echo 'image.sh ARCHIVE NAME:TAG [DIST]' >&2 && exit 2; }
 here=$(cd "$(dirname "$0")" && pwd)
 dist=${3:-$here/../../dist}
-[ -f "$dist/easegress.js" ] || { echo "image.sh: $dist has no easegress.js; make it with npm run build" >&2 && exit 1; }
+[ -f "$dist/easegress.js" ] || { echo "image.sh: $dist has no easegress.js; run npm run build" >&2 && exit 1; }
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -6,7 +6,7 @@ set -euo pipefail
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/slapd"
 libraries="libargon2-1 libldap-2.5-0 libltdl7 libodbc2 libperl5.36 libsasl2-2 libwrap0"
 if ! [ -x "$cache/slapd" ]; then
-  command -v apt-get >/dev/null || { echo 'slapd comes in packages of Debian, and there is no apt-get' >&2; exit 1; }
+  command -v apt-get >/dev/null || { echo 'slapd is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
   mkdir -p "$cache/unpacked"
   cd "$cache"
   apt-get update -qq >&2

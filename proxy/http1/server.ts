@@ -243,8 +243,7 @@ export class ServerConnection implements ExchangeOwner, ReaderOwner, WriteOwner,
       this.endTunnel();
     } else if (this.mode === mode.open && exchange !== null) {
       // A half-closed client still gets its response, unless its request is incomplete.
-      if (!this.requestDone)
-        this.endUpload(new ProxyError('ClientAbort', 'the client disconnected while sending the request body'));
+      if (!this.requestDone) this.endUpload(new ProxyError('ClientAbort', 'the client aborted its request body'));
       else this.deadline = deadlineIn(exchange.standsStill() ? this.context.limits.halfCloseTimeout : nextLook);
     } else if (this.mode <= mode.discard) {
       this.linger();

@@ -1,4 +1,4 @@
-# Requests and responses are changed on their way, so that an older server fits newer clients. Try:
+# Adapts requests and responses, so that newer clients can use an older server. Try:
 #   curl http://adaptors.localhost:8080/users
 #     server gets POST /apis/v2/users
 #     server gets X-Api-Version: v2

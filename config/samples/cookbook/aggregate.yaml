@@ -1,4 +1,4 @@
-# Three services are asked, and their responses become one list. Try:
+# Calls three services, and merges their responses into one list. Try:
 #   curl http://aggregate.localhost:8080/api
 #     Content-Type: application/json
 #     body [{"name":"Ada","city":"London"}, {"orders":2}, {"city":"Paris"}]

@@ -1,4 +1,4 @@
-# People of one city, or with one kind of device, get the new version of a service. Try:
+# Users in one city, or with one kind of device, get the new version of a service. Try:
 #   curl -H 'CF-IPCity: Beijing' http://canary-release.localhost:8080/order
 #     body {"order_id":"7001","order_status":1,"order_version":"v2"}
 #   curl -H 'CF-IPCity: Shanghai' http://canary-release.localhost:8080/order

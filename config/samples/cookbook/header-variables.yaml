@@ -37,7 +37,7 @@ rules:
           X-Host: $host
           X-Full-Host: $http_host
           X-Key: $http_x_api_key
-          # After the colon: what counts if there is no value.
+          # After the colon: the default, used if there is no value.
           X-Version: ${arg_version:v1}
           X-User: ${remote_user:anonymous}
           X-Session: ${cookie_session:none}

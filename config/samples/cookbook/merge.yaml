@@ -1,4 +1,4 @@
-# Three services are asked, and their responses become one object. Of equal keys, the last one counts. Try:
+# Calls three services, and merges their responses into one object. For duplicate keys, the last value wins. Try:
 #   curl http://merge.localhost:8080/api
 #     body {"city":"Paris","name":"Ada","orders":2}
 kind: HTTPServer

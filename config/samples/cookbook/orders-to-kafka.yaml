@@ -1,4 +1,4 @@
-# People log in by OpenID Connect, a policy decides who may order, and orders go to Kafka. The broker is expected on port 9092.
+# Users log in with OpenID Connect, a policy decides who may order, and orders go to Kafka. The broker is expected on port 9092.
 # Open http://orders-to-kafka.localhost:8080/ in a browser, or try:
 #   curl -H 'Sec-Fetch-Mode: cors' -d '{"tea": 2}' http://orders-to-kafka.localhost:8080/
 #     401
@@ -59,7 +59,7 @@ data:
 
     default allow := false
 
-    # Everybody whose address the provider has checked.
+    # Any user whose address the provider has verified.
     allow if {
       user := json.unmarshal(base64.decode(input.request.headers["X-User-Info"]))
       user.email_verified

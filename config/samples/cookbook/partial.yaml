@@ -1,4 +1,4 @@
-# Some services are down: the response holds what the others say. If all are down, its status is 503. Try:
+# Some services are down: the response contains the results of the others. If all are down, its status is 503. Try:
 #   curl http://partial.localhost:8080/some
 #     body [{"orders":2},{"city":"Paris"}]
 #   curl http://partial.localhost:8080/none

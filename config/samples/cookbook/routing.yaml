@@ -1,4 +1,4 @@
-# Routes by path, method, header and query parameter. The first path that fits is used. Try:
+# Routes by path, method, header and query parameter. The first path that matches is used. Try:
 #   curl http://routing.localhost:8080/exact
 #     from server 9001
 #   curl http://routing.localhost:8080/exact/more

@@ -1,4 +1,4 @@
-# CertExtractor tells a server who the client is, by its certificate. The gateway's own certificate signed itself, hence -k.
+# CertExtractor tells a server who the client is, by its certificate. The gateway's own certificate is self-signed, hence -k.
 # Try:
 #   curl -k --cert config/samples/filters/cert-extractor.pem https://cert-extractor.localhost:8444/
 #     server gets X-Client: ada
@@ -15,7 +15,7 @@ spec:
     clientAuth: optional
   # The authority that issues certificates of clients.
   caCertBase64: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJpakNDQVMrZ0F3SUJBZ0lVTDBBV1dDdVFObStOZmRwdWZscVA1RXcwa1Q4d0NnWUlLb1pJemowRUF3SXcKR1RFWE1CVUdBMVVFQXd3T1UyRnRjR3hsSUdOc2FXVnVkSE13SUJjTk1qWXhNakl5TVRJek1ERTNXaGdQTWpFeQpOakV4TWpneE1qTXdNVGRhTUJreEZ6QVZCZ05WQkFNTURsTmhiWEJzWlNCamJHbGxiblJ6TUZrd0V3WUhLb1pJCnpqMENBUVlJS29aSXpqMERBUWNEUWdBRWNlZlFCY2VwWmoyeHlCWlJFMGcvWmhHeTR1aEhUMWQ1ZjZBQVNzd2QKaHFYZ2wzSWhnWVlHaGc1QWRkUlpiOTk1dndwRTRxVkdGQnJ1bnp6akcvN0ZKYU5UTUZFd0hRWURWUjBPQkJZRQpGQkgrUVdyd29wNjhIWHpVYVJZdHowM2lvRldETUI4R0ExVWRJd1FZTUJhQUZCSCtRV3J3b3A2OEhYelVhUll0CnowM2lvRldETUE4R0ExVWRFd0VCL3dRRk1BTUJBZjh3Q2dZSUtvWkl6ajBFQXdJRFNRQXdSZ0loQVBNRmlEVi8KTFZHclhCWjdWbXNFb0xCbnNpTzlzUVQxbEg5ai9XRmJGeTNnQWlFQThHalJWQnVzRE1ZN21kQzVqYTFwdXV0Lwp0djhJcXA4OFRiYmJ2YzZlNTBjPQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==
-  # Labels join a certificate and its key. Everybody has this key: never use it for anything.
+  # The label pairs a certificate with its key. This key is public: never use it for anything else.
   certs:
     localhost: |
       -----BEGIN CERTIFICATE-----

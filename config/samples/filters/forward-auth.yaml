@@ -36,7 +36,7 @@ spec:
         - servers:
             - url: http://127.0.0.1:9001
 ---
-# Stands for your authentication server.
+# A stand-in for your authentication server.
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:

@@ -1,4 +1,4 @@
-# Kafka sends the bodies of requests to a broker, which is expected on port 9092. Nobody waits for it here. Try:
+# Kafka sends the bodies of requests to a broker, which is expected on port 9092. This sample does not wait for the broker. Try:
 #   curl -H 'X-Topic: orders' -d '{"id": 1}' http://kafka.localhost:8080/
 #     202
 #   curl -d '{"id": 1}' http://kafka.localhost:8080/

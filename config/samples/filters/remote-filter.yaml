@@ -20,7 +20,7 @@ spec:
         - pathPrefix: /
           backend: remote-filter
 ---
-# Stands for a server of yours.
+# A stand-in for your server.
 apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:

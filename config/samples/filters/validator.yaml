@@ -1,4 +1,4 @@
-# Validator lets nobody pass without a token, or without a password. Try:
+# Validator refuses requests that lack a token or a password. Try:
 #   curl http://validator.localhost:8080/orders
 #     401
 #     WWW-Authenticate: Bearer
@@ -29,7 +29,7 @@ kind: Secret
 metadata:
   name: validator
 stringData:
-  # What the issuer of the tokens signs them with.
+  # The secret that the issuer signs tokens with.
   jwt: mysecret!
   # Made with: htpasswd -nbB ada 'open sesame'
   users: |
