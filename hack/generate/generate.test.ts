@@ -197,7 +197,7 @@ describe('the guards of the generator', () => {
     ['a list without a bound', z.strictObject({ a: z.array(z.boolean()) }), 'X.a: has no `maxItems`'],
     ['a map without a bound', z.strictObject({ a: z.record(z.string(), z.boolean()) }), 'X.a: has no `maxProperties`'],
     ['a pattern', z.strictObject({ a: z.string().max(1).regex(/a/) }), 'X.a: a structural schema cannot contain'],
-    ['a plain union', z.strictObject({ a: z.union([z.string().max(1), z.boolean()]) }), 'no place for `anyOf`'],
+    ['a plain union', z.strictObject({ a: z.union([z.string().max(1), z.boolean()]) }), 'cannot contain `anyOf`'],
   ])('refuse %s with its path', (_title, schema, message) => {
     expect(() => structuralSchema(schema, 'X')).toThrow(message);
   });
