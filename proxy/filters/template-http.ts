@@ -2,6 +2,7 @@
 // computed on demand.
 
 import { STATUS_CODES } from 'node:http';
+import type { Peer, PeerTls } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
@@ -13,7 +14,7 @@ import { unescapeQuery } from '#proxy/template/functions/encoding.ts';
 import { parseJsonBody } from '#proxy/template/json.ts';
 import { GoMap, GoObject, type Member, int64, typedList } from '#proxy/template/values.ts';
 import { parseYaml } from '#proxy/template/yaml.ts';
-import { decodedBody } from './decoded-body.ts';
+import { decodedBody, documentText } from './decoded-body.ts';
 
 type Table<R> = Readonly<Record<string, R>>;
 
@@ -199,6 +200,27 @@ class CookieObject extends GoObject {
 
 const cookieMembers = members<CookieObject>({ Name: ({ name }) => name, Value: ({ value }) => value });
 
+/** *tls.ConnectionState of the client's connection. */
+class TlsObject extends GoObject {
+  readonly type = '*tls.ConnectionState';
+  readonly tls: PeerTls;
+
+  constructor(tls: PeerTls) {
+    super();
+    this.tls = tls;
+  }
+
+  get members(): ReadonlyMap<string, Member> {
+    return tlsMembers;
+  }
+
+  toString(): string {
+    return this.tls.protocol;
+  }
+}
+
+const tlsMembers = members<TlsObject>({ ServerName: ({ tls }) => tls.servername });
+
 function cookiesOf(headers: HeaderList, field: string): CookieObject[] {
   const cookies: CookieObject[] = [];
   for (const line of headers.getAll(field)) {
@@ -224,17 +246,17 @@ abstract class MessageObject extends GoObject {
   }
 
   get text(): string {
-    return this.read((text) => text);
+    return this.read(textOfBytes);
   }
 
   /** Parses the body once; JSONBody and YAMLBody share the result, as in Easegress. */
   parse(parser: (text: string) => unknown): unknown {
-    this.parsed ??= this.read(parser);
+    this.parsed ??= this.read((body) => parser(documentText(this.headers, body)));
     return this.parsed;
   }
 
-  protected read<T>(parser: (text: string) => T): T {
-    return parser(this.body === null ? '' : textOfBytes(decodedBody(this.headers, this.body)));
+  protected read<T>(parser: (body: Buffer) => T): T {
+    return parser(decodedBody(this.headers, this.body ?? Buffer.alloc(0)));
   }
 
   get length(): number {
@@ -277,15 +299,15 @@ export class ClientFault extends Fault {
 export class RequestObject extends MessageObject {
   readonly type = '*httpprot.builderRequest';
   readonly request: PipelineRequest;
-  readonly remote: string;
+  readonly peer: Peer;
 
-  constructor(request: PipelineRequest, body: Buffer | null, remote: string) {
+  constructor(request: PipelineRequest, body: Buffer | null, peer: Peer) {
     super(request.headers, body);
     this.request = request;
-    this.remote = remote;
+    this.peer = peer;
   }
 
-  protected override read<T>(parser: (text: string) => T): T {
+  protected override read<T>(parser: (body: Buffer) => T): T {
     try {
       return super.read(parser);
     } catch (error) {
@@ -315,7 +337,8 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
       URL: ({ request }) => new UrlObject(request.target),
       RequestURI: ({ request }) => request.target,
       Host: ({ request }) => request.authority,
-      RemoteAddr: ({ remote }) => remote,
+      RemoteAddr: ({ peer: { address, port } }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
+      TLS: ({ peer: { tls } }) => (tls === undefined ? null : new TlsObject(tls)),
       Proto: ({ request }) => `HTTP/${request.version === '2' ? '2.0' : (request.version ?? '1.1')}`,
       ProtoMajor: ({ request }) => (request.version === '2' ? 2n : 1n),
       ProtoMinor: ({ request }) => (request.version === '2' || request.version === '1.0' ? 0n : 1n),

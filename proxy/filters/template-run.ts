@@ -153,8 +153,7 @@ class TemplateData extends GoMap {
 
   private request(request: PipelineRequest | undefined): unknown {
     if (request === undefined) return null;
-    const { address, port } = this.ctx.peer;
-    return new RequestObject(request, this.bodies.get(request) ?? null, `${address}:${port}`);
+    return new RequestObject(request, this.bodies.get(request) ?? null, this.ctx.peer);
   }
 
   private response(response: PipelineResponse | undefined): unknown {

@@ -96,7 +96,38 @@ describe('a body in a template', () => {
     );
   });
 
+  it.each([
+    ['ISO-8859-1', 'application/json;charset=ISO-8859-1', Buffer.from('["João"]', 'latin1'), 'João'],
+    ['GBK', 'application/json; Charset="gbk"', Buffer.from('5b22d6d0cec4225d', 'hex'), '中文'],
+    ['UTF-16 with a mark', 'application/json', Buffer.from('\uFEFF["João"]', 'utf16le').swap16(), 'João'],
+    ['UTF-16 without a mark', 'application/json; charset=utf-16', Buffer.from('["Joe"]', 'utf16le'), 'Joe'],
+    ['UTF-8 declared as ISO-8859-1', 'application/json; charset=iso-8859-1', Buffer.from('["João"]'), 'João'],
+    ['an unknown charset', 'application/json; charset=none', Buffer.from('["Joe", "ã"]', 'latin1'), 'Joe'],
+  ])('may be JSON in %s', (_, type, bytes, name) => {
+    const a = { ...response(''), headers: HeaderList.of(['Content-Type', type]), body: new BufferBody(bytes) };
+    expect(build({ template: 'body: "{{ first .responses.a.JSONBody }}"' }, { a }).text).toBe(name);
+  });
+
   it('has the length 0 if the request has none, as in Go', () => {
     expect(build({ template: 'body: "{{ .req.ContentLength }}"' }).text).toBe('0');
+  });
+});
+
+describe("the client's connection in a template", () => {
+  const print = (action: string, peer: object): string =>
+    new FilterBench(responseBuilder, { template: `body: "${action}"` }).send('/', {}, (ctx) => {
+      Object.defineProperty(ctx, 'peer', { value: { ...ctx.peer, ...peer } });
+    }).text;
+
+  it.each([
+    ['192.0.2.1', '192.0.2.1:7 192.0.2.1'],
+    ['2001:db8::1', '[2001:db8::1]:7 2001:db8::1'],
+  ])('has the address %s in a form that `host` can split', (address, text) => {
+    expect(print('{{ .req.RemoteAddr }} {{ host .req.RemoteAddr }}', { address, port: 7 })).toBe(text);
+  });
+
+  it('shows whether it uses TLS', () => {
+    const action = '{{ with .req.TLS }}{{ .ServerName }}{{ else }}plain{{ end }}';
+    expect([print(action, { tls: { servername: 'a.test' } }), print(action, {})]).toEqual(['a.test', 'plain']);
   });
 });
