@@ -31,15 +31,40 @@ export class CustomDataError extends Error {}
 
 /** Numbers and the like stay as they are written. Lists and maps inside an entry are left out. */
 export function readEntries(text: string): ReadonlyMap<string, Entry> {
-  let data: unknown;
   try {
-    data = parseYaml(text, { asTexts: true });
+    return entriesOf(text);
   } catch (error) {
-    if (error instanceof Fault) throw new CustomDataError(`cannot be read: ${error.message}`, { cause: error });
-    throw error;
+    if (!(error instanceof Fault) && !(error instanceof CustomDataError)) throw error;
+    const problem = error instanceof Fault ? `cannot be read: ${error.message}` : error.message;
+    throw new CustomDataError(problem + likelyCause(text), { cause: error });
   }
+}
+
+/** What editors and web pages put into a file without anyone seeing it. */
+const slips: readonly (readonly [pattern: RegExp, cause: string])[] = [
+  [/^```/, 'is a Markdown code fence; remove it'],
+  [/^ *\t\s*\S/, 'is indented with a tab; indent with spaces'],
+  [/(?:^ *|[:-])[\u00a0\u2000-\u200a\u202f\u3000]/, 'has a no-break or other special space; use an ordinary one'],
+];
+
+function likelyCause(text: string): string {
+  const lines = text.split(/\r\n?|\n/);
+  for (const [pattern, cause] of slips) {
+    const index = lines.findIndex((line) => pattern.test(line));
+    if (index !== -1) return `. Line ${index + 1} ${cause}`;
+  }
+  return '';
+}
+
+function entriesOf(text: string): ReadonlyMap<string, Entry> {
+  const data = parseYaml(text, { asTexts: true });
   if (data === null) return new Map();
-  if (!Array.isArray(data) && !isMap(data)) throw new CustomDataError('is neither a map nor a list');
+  if (!Array.isArray(data) && !isMap(data)) {
+    throw new CustomDataError('is neither a map nor a list; write one entry per line, as in `ada: {plan: gold}`');
+  }
+  if (isMap(data) && data['kind'] === 'CustomData') {
+    throw new CustomDataError('is a change request for Easegress; keep only the entries below its `list`');
+  }
   const entries = new Map<string, Entry>();
   for (const [key, fields] of Array.isArray(data) ? (data as unknown[]).entries() : Object.entries(data)) {
     const name = typeof key === 'string' ? key : listedName(fields);
