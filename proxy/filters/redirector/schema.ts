@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { regexpField, text } from '#proxy/primitives/fields.ts';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { redirectCode } from '../url-schema.ts';
+import { checkGroups, redirectCode } from '../url-schema.ts';
 
 export const redirectorSchema = defineFilterSchema({
   kind: 'Redirector',
@@ -26,4 +26,5 @@ export const redirectorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  check: ({ match, replacement }) => checkGroups('replacement', match, replacement),
 });

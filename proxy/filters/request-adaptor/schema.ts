@@ -7,7 +7,7 @@ import { codingFields, checkCoding } from '../coding-schema.ts';
 import { headerEditSchema } from '../header-edit-schema.ts';
 import { signerFields } from '../signer-schema.ts';
 import { checkTemplate, templateFields } from '../template-schema.ts';
-import { hostField } from '../url-schema.ts';
+import { checkGroups, hostField } from '../url-schema.ts';
 
 const prefix = (description: string) =>
   text(description, 2048).refine((value) => value === '' || value.startsWith('/'), {
@@ -74,7 +74,9 @@ export const requestAdaptorSchema = defineFilterSchema({
   inactive: [],
   check(stated) {
     const { sign } = stated;
-    const findings = [...checkCoding(stated), ...checkTemplate(stated)];
+    const findings = [...checkCoding(stated), ...checkTemplate(stated, Object.keys(changes))];
+    const { regexp, replace = '' } = stated.path?.regexpReplace ?? {};
+    if (regexp !== undefined) findings.push(...checkGroups('path.regexpReplace.replace', regexp, replace));
     if (sign !== undefined && ((sign.accessKeyId ?? '') === '' || (sign.accessKeySecret ?? '') === ''))
       findings.push(['sign', '`accessKeyId` and `accessKeySecret` are both required to sign requests']);
     return findings;

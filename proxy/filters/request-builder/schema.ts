@@ -18,5 +18,5 @@ export const requestBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
-  check: checkSource,
+  check: (spec) => checkSource(spec, ['method', 'url', 'headers', 'body', 'formData']),
 });

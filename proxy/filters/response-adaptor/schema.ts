@@ -26,5 +26,5 @@ export const responseAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
-  check: (spec) => [...checkCoding(spec), ...checkTemplate(spec)],
+  check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, Object.keys(changes))],
 });

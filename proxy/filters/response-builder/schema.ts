@@ -18,5 +18,5 @@ export const responseBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
-  check: checkSource,
+  check: (spec) => checkSource(spec, ['statusCode', 'headers', 'body']),
 });
