@@ -13,6 +13,7 @@ import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf } from '#proxy/primitives/shape.ts';
 import { ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
+import { translatedFields } from '#operator/resources/easegress-fields.ts';
 import { httpServerOf } from '#operator/resources/grpc-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -151,7 +152,7 @@ function readEasegress(kind: ResourceKind, value: Mapping, location: string): Do
   const named = readName(kind, value, 'name');
   if ('code' in named) return { objects: [], findings: [named] };
   const fields = Object.fromEntries(Object.entries(value).filter(([field]) => !easegressFields.has(field)));
-  const body = withoutZeroValues(kind.schema, fields);
+  const body = withoutZeroValues(kind.schema, translatedFields(kind.schema, fields));
   return { objects: [makeObject(kind, named, value, { body, location, imported: true })], findings: [] };
 }
 

@@ -75,6 +75,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    * so `create` must throw for an invalid value. Proxies then keep their previous version.
    */
   readonly checkValue?: (spec: z.infer<S>, field: string, base64: string) => readonly ValueFinding[];
+  /** Adds the defaults that only apply to objects in Easegress's own form. The fields have not been validated. */
+  readonly fromEasegress?: (fields: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>>;
   /** How a valid spec behaves differently from Easegress, with the remedy, for users who migrate. */
   readonly unlikeEasegress?: (spec: z.infer<S>) => [path: string, message: string][];
 }

@@ -47,6 +47,16 @@ export type BasicAuthSpec = z.infer<typeof basicAuthSchema>;
 /** The fields that have users, by mode. */
 const fieldsOf = { FILE: ['users', 'userFile'], ETCD: ['etcdPrefix'], LDAP: ['ldap'] } as const;
 
+/** Where Easegress looks for users if a spec names only the mode. */
+export function withDefaultUsers(stated: unknown): unknown {
+  if (typeof stated !== 'object' || stated === null) return stated;
+  const spec: Readonly<Record<string, unknown>> = { ...stated };
+  const sources = Object.values(fieldsOf).flat();
+  if ('users' in spec || sources.some((field) => (spec[field] ?? '') !== '')) return stated;
+  if (spec['mode'] === 'ETCD') return { ...spec, etcdPrefix: 'credentials/' };
+  return spec['mode'] === 'FILE' ? { ...spec, userFile: '/etc/apache2/.htpasswd' } : stated;
+}
+
 export function checkBasicAuth(spec: BasicAuthSpec): [path: string, message: string, code?: 'SuspiciousValue'][] {
   const path = 'basicAuth';
   const { mode, users = '', ldap } = spec;

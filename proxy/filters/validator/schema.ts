@@ -5,7 +5,7 @@ import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { map } from '#proxy/primitives/fields.ts';
 import { inactiveFields } from '#proxy/primitives/shape.ts';
 import { signerSchema } from '../signer-schema.ts';
-import { basicAuthSchema, checkBasicAuth, defaultRealm } from './basic-auth-schema.ts';
+import { basicAuthSchema, checkBasicAuth, defaultRealm, withDefaultUsers } from './basic-auth-schema.ts';
 import { checkJwt, jwtSchema } from './jwt-schema.ts';
 import { checkOAuth2, defaultCacheDuration, oauth2Schema } from './oauth2-schema.ts';
 import { checkUserData, checkUserFile } from './user-lists.ts';
@@ -55,6 +55,8 @@ export const validatorSchema = defineFilterSchema({
     if (field === 'basicAuth.etcdPrefix') return checkUserData(base64);
     return field === 'basicAuth.users' || field === 'basicAuth.userFile' ? checkUserFile(base64) : [];
   },
+  fromEasegress: (fields) =>
+    'basicAuth' in fields ? { ...fields, basicAuth: withDefaultUsers(fields['basicAuth']) } : fields,
   unlikeEasegress: ({ basicAuth, oauth2 }) => {
     const found: [string, string][] = [];
     if (basicAuth?.realm === defaultRealm) {
