@@ -15,6 +15,7 @@ import { rewriteSteps } from './rewrite.ts';
 import type { Fields, FilterFields, Route } from './route.ts';
 import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase } from './snippets/phases.ts';
 import type { PathLocation } from './snippets/search.ts';
+import { fromPcre } from './values.ts';
 import { type PlaceVariable, placeVariables } from './variables.ts';
 
 /** What a pipeline depends on besides its route. What the route does not need is left out, so that paths share pipelines. */
@@ -140,7 +141,7 @@ function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
   if (pattern !== undefined && needsOf(route).groups) {
     // The match provides `$1` to `$9`.
     all.push({
-      when: [{ value: '$uri', matches: `(?i)^${pattern}` }],
+      when: [{ value: '$uri', matches: `(?i)^${fromPcre(pattern)}` }],
       do: [{ set: { name: 'path-matches', value: '1' } }],
     });
   }
@@ -154,7 +155,7 @@ function redirectOrRewrite({ rewriteTarget, redirect, snippets }: Readonly<Route
   const moves = [...(snippets?.server ?? []), ...(snippets?.main.script ?? [])].some((step) =>
     step.do.some(({ path }) => path !== undefined),
   );
-  return rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${pattern}`, replacement: rewriteTarget });
+  return rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${fromPcre(pattern)}`, replacement: rewriteTarget });
 }
 
 export interface Needs {

@@ -59,6 +59,15 @@ export function isHeaderName(text: string): boolean {
   return /^[\w.-]{1,256}$/.test(text);
 }
 
+/**
+ * In PCRE, `$` also matches before a final line feed, so `\.php$` covers `/a.php%0A`. In RE2 it does not. After `.*` nothing
+ * has to change, because a dot matches a line feed here.
+ */
+export function fromPcre(pattern: string): string {
+  const piece = /\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.?|[^\]\\])*(?:\]|$)|(?:\.[*+]|\(\.[*+]\))?\$/gs;
+  return pattern.replaceAll(piece, (found) => (found === '$' ? String.raw`\n?$` : found));
+}
+
 /** Why an expression for nginx cannot be used here, as the end of a sentence about it; `` if it can. */
 export function regexpProblem(pattern: string): string {
   try {

@@ -6,7 +6,7 @@ const mostChoices = 4;
 
 // The syntax on which both engines agree: an atom (character, escape or class) with its operator, or punctuation.
 const piece =
-  /([\w/~%@=&,:;!#"'<> .-]|\\[dw./?*+()[\]|$]|\[\^?(?:a-z|A-Z|0-9|[\w/.:;?&=])+-?\])([*+?]?)|\((?:\?:)?|\)\??|[|$]/y;
+  /([\w/~%@=&,:;!#"'<> .-]|\\[dnw./?*+()[\]|$]|\[\^?(?:a-z|A-Z|0-9|[\w/.:;?&=])+-?\])([*+?]?)|\((?:\?:)?|\)\??|[|$]/y;
 
 /** `pattern` must be valid in RE2. Returns null if it is not simple. */
 export function simpleRegexp(pattern: string): RegExp | null {

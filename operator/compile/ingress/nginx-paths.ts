@@ -5,7 +5,7 @@ import type { PathContent } from '#proxy/contract/units.ts';
 import { anchoredLiteral, quoteRegexp } from '#proxy/primitives/regexp.ts';
 import { restricts } from '#operator/nginx/route.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
-import { quoted, regexpProblem } from '#operator/nginx/values.ts';
+import { fromPcre, quoted, regexpProblem } from '#operator/nginx/values.ts';
 import type { IngressPath } from '#operator/resources/ingress.ts';
 import { isRegexp } from './nginx-claims.ts';
 
@@ -42,11 +42,14 @@ const longestLiteral = 2000;
 function readPattern(path: IngressPath, { route, closed }: Translation): PathReading {
   const { path: pattern, type, specific } = path;
   if (pattern === '/' && type === 'Prefix') return { matches: [plainMatch(path)], pattern };
-  const why = regexpProblem(`(?i)^${pattern}/`) || regexpProblem(pattern);
+  const why = regexpProblem(`(?i)^${fromPcre(pattern)}/`) || regexpProblem(pattern);
   if (why === '') {
     const hasFolder = type === 'Prefix' && specific !== true && !pattern.endsWith('/') && !isRegexp(route, path);
     const patterns = hasFolder ? [pattern, `${pattern}/`] : [pattern];
-    return { matches: patterns.map((one) => ({ pathRegexp: `(?i)^${one}`, pathLength: one.length })), pattern };
+    return {
+      matches: patterns.map((one) => ({ pathRegexp: `(?i)^${fromPcre(one)}`, pathLength: one.length })),
+      pattern,
+    };
   }
   // Another Ingress must not be able to break a path that was not written as an expression.
   if (!isRegexp(route, path) && specific !== true) return { matches: [plainMatch(path)] };

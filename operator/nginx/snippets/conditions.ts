@@ -3,7 +3,7 @@
 import type { Condition, Step } from '#proxy/filters/schemas.ts';
 import { compile, quoteRegexp } from '#proxy/primitives/regexp.ts';
 import { literal } from '#proxy/variables/text.ts';
-import { regexpProblem } from '../values.ts';
+import { fromPcre, regexpProblem } from '../values.ts';
 import { assign, type Location, state } from './model.ts';
 import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
@@ -66,8 +66,9 @@ export function hasPrefix(path: string): Condition {
 }
 
 /** The last of the conditions provides the groups. */
-export function matching(reader: Reader, directive: Directive, condition: Condition): Condition[] {
-  const problem = regexpProblem(condition.matches ?? '');
+export function matching(reader: Reader, directive: Directive, stated: Condition): Condition[] {
+  const condition = { ...stated, matches: fromPcre(stated.matches ?? '') };
+  const problem = regexpProblem(condition.matches);
   if (problem === '') return [condition];
   const split = condition.not === true ? null : withoutLookAhead(condition);
   return split ?? reader.unsupported(directive, `has an expression that ${problem}; write it in RE2 syntax`);

@@ -2,6 +2,7 @@
 // expression, else the longest prefix. The router has already chosen a path, which competes with the snippet's locations.
 
 import type { Step } from '#proxy/filters/schemas.ts';
+import { fromPcre } from '../values.ts';
 import { hasPrefix, isPath } from './conditions.ts';
 import { assign, guarded, holds, type Location, mainId, state } from './model.ts';
 
@@ -21,7 +22,7 @@ export function pathCandidates(paths: readonly PathLocation[], nested: readonly 
     .map(({ modifier, path, foreign }) => {
       const match =
         modifier === '~'
-          ? { value: '$uri', matches: `(?i)^${path}` }
+          ? { value: '$uri', matches: `(?i)^${fromPcre(path)}` }
           : modifier === '='
             ? isPath(path)
             : hasPrefix(path);
