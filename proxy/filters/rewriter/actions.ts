@@ -55,11 +55,20 @@ function assignment(name: string, text: string): Effect {
 
 function newPath(text: string): Effect {
   const value = compileText(text);
-  return ({ variables }) => {
-    const { request } = variables;
-    const path = forPath(value(variables));
+  // A group such as that of `^/api(.*)` can cut `..` out of a name, and the backend would leave the folder that `text` names.
+  const mayAscend = ascends(text);
+  const refuse = response({ status: 400, reason: 'the rewritten path has the segment `..`' });
+  return (run) => {
+    const { request } = run.variables;
+    const path = forPath(value(run.variables));
+    if (!mayAscend && ascends(path)) return refuse(run);
     request.target = (path.startsWith('/') ? path : `/${path}`) + rawQueryOf(request.target);
+    return undefined;
   };
+}
+
+function ascends(path: string): boolean {
+  return path.includes('..') && `/${path}/`.includes('/../');
 }
 
 function newQuery(text: string): Effect {

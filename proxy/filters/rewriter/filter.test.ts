@@ -51,6 +51,17 @@ describe('Rewriter', () => {
     expect(run(below(action), '/a/x%3f&%0d%0a%25%c3%a9?q').ctx.request?.target).toBe(expected);
   });
 
+  it.each([
+    ['/public/$1', '/a../admin', 'responded'],
+    ['/public/$1', '/a%2e%2e%2fadmin', 'responded'],
+    ['$1', '/a..', 'responded'],
+    ['/public/$1', '/a/..b/c..', ''],
+    ['/public/../$1', '/a/b', ''],
+  ])('keeps groups from leading out of %s: %s', (path, target, expected) => {
+    const { result, response } = run(below({ path }), target);
+    expect([result, response?.status]).toEqual([expected, expected === '' ? undefined : 400]);
+  });
+
   it('keeps text of the client from ending a header, leaving the host or becoming markup', () => {
     const { ctx } = run(below({ requestHeader: { name: 'X-Rest', value: '$1' } }), '/a/x%0d%0aY:1');
     expect(ctx.request?.headers.get('x-rest')).toBe('x%0D%0AY:1');
