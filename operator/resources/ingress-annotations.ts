@@ -4,7 +4,7 @@
 import { balancingPolicies } from '#proxy/filters/schemas.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
-import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import { nginxPrefix, protectingKeyOf } from '#operator/nginx/catalogue.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import { closes, type Finding, isError } from './finding.ts';
 import { canaryAnnotation, foreignAnnotations, isForeign } from './foreign-annotations.ts';
@@ -49,6 +49,7 @@ export function readableAnnotations(annotations: Readonly<Record<string, string>
         name === allowHttp ||
         name.startsWith(ingressPrefix) ||
         isForeign(name) ||
+        protectingKeyOf(name) !== null ||
         issuers.has(name),
     ),
   );
@@ -200,8 +201,7 @@ function unknown(short: string, value: string): Verdict {
 const mostNamed = 8;
 
 function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Translation | null): Finding | null {
-  // Annotations of other controllers had no effect under ingress-nginx either.
-  if (nginx?.isNginxClass === true) return null;
+  if (nginx?.isNginxClass === true) return otherPrefixFinding(annotations);
   const ignored = ignoredAnnotations(annotations);
   const others = Object.entries(annotations).filter(([name]) => !name.startsWith(nginxPrefix) && !ignored.has(name));
   const { controllers, names, protecting } = foreignAnnotations(Object.fromEntries(others));
@@ -218,6 +218,19 @@ function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Tr
   const remove = `remove ${names.length === 1 ? 'it' : 'them'}, or set \`${ingressPrefix}${ignore}\``;
   const remedies = [remove, ...counterpartsOf(names, annotations, ingressPrefix)].join('; ');
   const message = `${list(names)} of ${of} ${haveNoEffect(names)} here; ${remedies}`;
+  return { code: 'ForeignAnnotation', path: at(first), message };
+}
+
+/** Annotations of other controllers had no effect under ingress-nginx either, unless it was started with their prefix. */
+function otherPrefixFinding(annotations: Readonly<Record<string, string>>): Finding | null {
+  const ignored = ignoredAnnotations(annotations);
+  const names = Object.keys(annotations).filter((name) => {
+    const key = protectingKeyOf(name);
+    return key !== null && annotations[nginxPrefix + key] === undefined && !ignored.has(name);
+  });
+  const [first] = names.toSorted();
+  if (first === undefined) return null;
+  const message = `${list(names.toSorted())} ${haveNoEffect(names)} here, so access is not restricted; if ingress-nginx runs with \`--annotations-prefix\`, repeat its annotations with the prefix \`${nginxPrefix}\``;
   return { code: 'ForeignAnnotation', path: at(first), message };
 }
 

@@ -37,6 +37,14 @@ describe('verdicts on annotations of ingress-nginx', () => {
     expect(findings(nginxIngress('b', keys)).find((line) => line.startsWith(code))).toContain(text);
   });
 
+  it.each(['ingress.kubernetes.io', 'example.com'])('warn about a protection with the prefix %s', (prefix) => {
+    const annotations = { [`${prefix}/whitelist-source-range`]: '10.0.0.0/8', [`${prefix}/ssl-redirect`]: 'true' };
+    const told = (keys: Record<string, string>): string =>
+      findings(nginxIngress('b', keys, { annotations })).join('\n');
+    expect(told({})).toContain(`ForeignAnnotation: ${prefix}/whitelist-source-range has no effect here`);
+    expect(told({ 'whitelist-source-range': '10.0.0.0/8' })).not.toContain('ForeignAnnotation');
+  });
+
   it('only warn about missing custom headers in our own class', () => {
     const own = nginxIngress('b', { 'custom-headers': 'absent' }, { spec: { ingressClassName: 'easegress' } });
     const told = findings(own).join('\n');
