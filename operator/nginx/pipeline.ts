@@ -32,6 +32,8 @@ export interface Place {
   readonly variables: Readonly<Partial<Record<PlaceVariable, string>>>;
   /** False for requests to the host that no path matches. */
   readonly matched: boolean;
+  /** Such requests get the redirect and the snippet of the route before their 404. */
+  readonly isRoot?: true | undefined;
   /** Fields of pools, by the name of their Proxy filter. A backend that does not exist has none. */
   readonly pools: Readonly<Partial<Record<'proxy' | 'canary' | 'default-backend' | `pass-${number}`, Fields>>>;
   /** For snippets that search a location. */
@@ -50,14 +52,7 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   for (const filter of route.entrance) flow.filter(filter);
   flow.steps('server', route.serverSteps);
   if (snippets !== null) addServerPhase(flow, snippets);
-  if (!place.matched) {
-    if (snippets !== null && snippets.locations.length > 0) {
-      addRules(flow, route, place);
-      addContentPhase(flow, snippets, place.pools);
-    }
-    flow.steps('no-path', [{ do: [{ respond: { status: 404, reason: 'no path of the host matches' } }] }]);
-    return { ...flow.fields(), resilience: (snippets?.locations.length ?? 0) > 0 ? route.resilience : [] };
-  }
+  if (!place.matched) return unmatched(flow, route, place);
   addRules(flow, route, place);
   for (const filter of route.limits) flow.filter(sharedBy(place.ingress, filter));
   const removals = addAccess(flow, route, place, 'headers');
@@ -66,6 +61,19 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   for (const filter of route.beforeProxy) flow.filter(filter);
   addBackends(flow, route, place);
   return { ...flow.fields(), resilience: route.resilience };
+}
+
+const notFound: Step[] = [{ do: [{ respond: { status: 404, reason: 'no path of the host matches' } }] }];
+
+/** There is no access phase, so only the locations of a server snippet may reach a backend. */
+function unmatched(flow: Flow, route: Readonly<Route>, place: Place): Fields {
+  const { snippets } = route;
+  const hasLocations = snippets !== null && snippets.locations.length > 0;
+  if (hasLocations || place.isRoot === true) addRules(flow, route, place);
+  if (hasLocations && place.isRoot === true) flow.steps('no-root', notFound);
+  if (hasLocations) addContentPhase(flow, snippets, place.pools);
+  flow.steps('no-path', notFound);
+  return { ...flow.fields(), resilience: hasLocations ? route.resilience : [] };
 }
 
 function addRules(flow: Flow, route: Readonly<Route>, place: Place): void {

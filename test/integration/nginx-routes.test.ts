@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { service } from '#test/support/ingress-manifests.ts';
+import { backend, service } from '#test/support/ingress-manifests.ts';
 import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/nginx-world.ts';
 
 const internal = { 'whitelist-source-range': '10.0.0.0/8, 192.168.20.1' };
@@ -40,6 +40,18 @@ beforeAll(async () => {
         { host: 'end', paths: { '~/a(/|$)(.*)': 'app' } },
       ),
       nginxIngress('php', { 'server-snippet': 'location ~ [.$]php$ { deny all; } if ($uri ~ ^/a$) { return 410; }' }),
+      nginxIngress('confined', {}, { spec: { defaultBackend: backend('other') }, paths: { '/a': 'app' } }),
+      nginxIngress('bare', { 'permanent-redirect': 'https://b.test' }, { spec: { rules: [{ host: 'bare' }] } }),
+      nginxIngress('bare-2', { 'temporal-redirect': 'https://c.test' }, { host: 'bare', paths: { '/c': 'app' } }),
+      nginxIngress(
+        'rest',
+        {
+          ...internal,
+          'configuration-snippet': 'if ($uri = /old) { return 308 /a; } proxy_pass http://other;',
+          'server-snippet': 'location /own { proxy_pass http://app; }',
+        },
+        { paths: { '/a': 'app' } },
+      ),
       nginxIngress('broken', { 'whitelist-source-range': '10.0.0.0/33' }),
       nginxIngress('waf', { 'enable-modsecurity': 'true' }),
       nginxIngress(
@@ -114,6 +126,15 @@ describe('an Ingress for ingress-nginx', () => {
     ['php', '/a.php%0A', '403'],
     ['php', '/a%0A', '410'],
     ['php', '/anphp', 'app /anphp'],
+    ['confined', '/b', 'other /b'],
+    ['unknown', '/b', '404'],
+    ['bare', '/b', '301 https://b.test'],
+    ['bare', '/c', '302 https://c.test'],
+    ['rest', '/old', '308 http://rest/a'],
+    ['rest', '/a', '403'],
+    ['rest', '/a', 'other /a', inside],
+    ['rest', '/b', '404'],
+    ['rest', '/own', 'app /own'],
     ['idle', '/', 'app /'],
     ['lonely', '/', '404'],
     ['spare', '/a', 'errors /a', inside],

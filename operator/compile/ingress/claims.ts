@@ -8,7 +8,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '../graph.ts';
 import type { Group } from '../group.ts';
 import { type NginxClaim, nginxClaim } from './nginx-claims.ts';
-import { certifiedHosts, coveredByTls } from './tls-hosts.ts';
+import { certifiedHosts, coveredByTls, unlistedHosts } from './tls-hosts.ts';
 
 /** The key for rules without a host. */
 export const anyHost = '*';
@@ -30,6 +30,8 @@ export interface IngressHostClaim {
   readonly fallback: boolean;
   /** A TLS entry of the Ingress covers the host. */
   readonly tls: boolean;
+  /** No entry lists the host, but it has TLS if a certificate is valid for it (tls-hosts.ts). */
+  readonly unlisted?: boolean;
   /** Redirect plain HTTP requests to TLS. */
   readonly redirect: boolean;
   /** Keys of the Secrets in TLS entries whose certificates are listed in the owner unit of this host. */
@@ -49,7 +51,8 @@ export interface CanaryClaim {
 
 export interface TlsHostClaim {
   readonly ingress: string;
-  readonly secret: string;
+  /** Or those of which the first one with a valid certificate for the host counts. */
+  readonly secret: string | readonly string[];
   /** The Ingress has a rule for the host. */
   readonly ruled: boolean;
 }
@@ -149,7 +152,9 @@ export function hostsOfIngress(spec: IngressSpec): ReadonlyMap<string, HostPaths
     }
     host.claimed ||= rule.paths.length === 0 || host.paths.length > 0;
   }
-  if (spec.defaultBackend !== null) at(anyHost).claimed = true;
+  // ingress-nginx keeps the default backend of an Ingress with rules to their hosts, whose protections then cover it.
+  const isConfined = spec.nginx?.isNginxClass === true && spec.rules.length > 0;
+  if (spec.defaultBackend !== null && !isConfined) at(anyHost).claimed = true;
   hostsBySpec.set(spec, hosts);
   return hosts;
 }
@@ -165,6 +170,8 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
     made.push(claim as unknown as IngressClaim);
   };
   const certified = [...certifiedHosts(spec)].map(([secret, of]) => ({ secret: `${namespace}/${secret}`, hosts: of }));
+  const unlisted = unlistedHosts(spec);
+  const candidates = unlisted.secrets.map((secret) => `${namespace}/${secret}`);
   const needsHttps = spec.tls.length > 0 || (nginx?.route.passthrough ?? 'never') !== 'never';
   add({ kind: ingresses, key: '', member: ingress, value: { tls: needsHttps } });
   const hosts = hostsOfIngress(spec);
@@ -186,7 +193,11 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
     const foreign =
       nginx === null
         ? {}
-        : { nginx: nginxClaim(nginx, host, paths), forcesRedirect: nginx.route.httpsRedirect === 'always' };
+        : {
+            nginx: nginxClaim(nginx, host, paths),
+            forcesRedirect: nginx.route.httpsRedirect === 'always',
+            unlisted: unlisted.hosts.has(host),
+          };
     if (claimed)
       add({ kind: ingressHostClaims, key: host, member, value: { ...value, ...foreign, places: placesOf(paths) } });
     if (challenges.length === 0) continue;
@@ -212,7 +223,12 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
       add({ kind: tlsHostClaims, key: host, member, value: { ingress, secret, ruled } });
     }
     const carrier = carriers.get(secret) ?? null;
-    if (carrier !== null) add({ kind: secretUses, key: secret, member, value: { ingress, hosts: of, carrier } });
+    const all = candidates.includes(secret) ? [...of, ...unlisted.hosts] : of;
+    if (carrier !== null) add({ kind: secretUses, key: secret, member, value: { ingress, hosts: all, carrier } });
+  }
+  for (const host of unlisted.hosts) {
+    const ruled = hosts.get(host)?.claimed === true;
+    add({ kind: tlsHostClaims, key: host, member, value: { ingress, secret: candidates, ruled } });
   }
   return made;
 }

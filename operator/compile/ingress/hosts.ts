@@ -5,7 +5,7 @@
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { HostMatch, OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { certificateCell, secretUseCell } from './tls.ts';
+import { certificateCell, hasCertificate, secretUseCell } from './tls.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { challengedNamespace } from './challenges.ts';
@@ -51,7 +51,7 @@ export const hostTableCell: CellKind<HostTable> = {
     const allowed = claims.filter(permitted(read, key));
     const holder = namespaceOf(allowed[0]);
     const served = bounded(allowed, mostMembers, (claim) => namespaceOf(claim) === holder);
-    const secured = read.get(ingressPortCell, 'https') === null ? noNamespaces : namespacesWithTls(served);
+    const secured = read.get(ingressPortCell, 'https') === null ? noNamespaces : namespacesWithTls(read, key, served);
     const redirected = secured.has(namespaceOf(served[0]));
     const taken = new Map<string, string>();
     let fallback: string | null = null;
@@ -89,8 +89,11 @@ function bounded<T>(all: readonly T[], most: number, isOwn: (one: T) => boolean)
  * Namespaces whose paths are redirected to TLS. The oldest Ingress decides for all; others only for their own namespace, so
  * that they cannot redirect clients of others to their certificate.
  */
-function namespacesWithTls(claims: readonly IngressHostClaim[]): ReadonlySet<string> {
-  return new Set(claims.flatMap((claim) => (claim.tls ? [namespaceOf(claim)] : [])));
+function namespacesWithTls(read: Reader, host: string, claims: readonly IngressHostClaim[]): ReadonlySet<string> {
+  const secured = claims.filter(
+    ({ ingress, tls, unlisted }) => tls || (unlisted === true && hasCertificate(read, ingress, host)),
+  );
+  return new Set(secured.map(namespaceOf));
 }
 
 const noNamespaces: ReadonlySet<string> = new Set();

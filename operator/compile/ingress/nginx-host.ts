@@ -6,7 +6,7 @@ import { hostTlsKeys } from '#operator/nginx/features/client-tls.ts';
 import type { Annotations } from '#operator/nginx/keys.ts';
 import type { Reader } from '../graph.ts';
 import { mayHave } from '../tenancy/hosts.ts';
-import { canaryClaims, hostMatches, type IngressHostClaim } from './claims.ts';
+import { anyHost, canaryClaims, hostMatches, type IngressHostClaim } from './claims.ts';
 import { servedCell } from './class.ts';
 import type { ClaimedSetting } from './nginx-claims.ts';
 import { ingressOrigin, oldestOf } from './order.ts';
@@ -22,6 +22,8 @@ export interface NginxShare {
   readonly regexp: boolean;
   /** The host has both protected and open Ingresses, so only normalized paths keep `//admin` from the open ones. */
   readonly partlyProtected: boolean;
+  /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
+  readonly hasRoot: boolean;
   /** This Ingress states TLS settings for the host. */
   readonly tls: boolean;
   readonly aliases: readonly string[];
@@ -51,6 +53,8 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
   const settings = claims.flatMap(({ ingress, nginx }, age) =>
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: ingress, age })),
   );
+  // The server snippet of a younger Ingress needs those requests for its own locations.
+  const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
   return claims.map((claim, age): NginxShare => {
     const own = canaries.filter(({ ingress }) => isNeighbour(ingress, claim.ingress));
     const matched = claim.places.flatMap(({ key }) => {
@@ -60,6 +64,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     return {
       regexp,
       partlyProtected,
+      hasRoot: age === 0 && isRootFree,
       tls: claim.nginx?.settings.some(({ key }) => hostTlsKeys.has(key)) === true,
       aliases,
       otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],

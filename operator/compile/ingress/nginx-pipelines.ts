@@ -27,7 +27,7 @@ export interface Canary {
   readonly route: Readonly<Route>;
 }
 
-export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www' | 'locations'> {
+export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www' | 'locations' | 'isRoot'> {
   readonly route: Readonly<Route>;
   /** Null for requests that no path matches. */
   readonly backend: IngressBackend | null;
@@ -79,6 +79,7 @@ export class NginxPipelines {
       ingress: route.limits.length > 0 && hasSeveralPaths(this.spec) ? this.source.origin.name : undefined,
       variables: Object.fromEntries(variables),
       matched: backend !== null,
+      isRoot: wanted.isRoot,
       pools: Object.fromEntries(
         targets.map(([name, { fields, service }]) => [
           name,

@@ -102,11 +102,14 @@ export class NginxRoutes {
       const content = contentOf({ ...root, at: 'spec.defaultBackend', locations });
       contents.push(content);
       plain.push(content);
-    } else if (
-      (answersAll(translation) || www !== undefined) &&
-      !contents.some(({ pathPrefix }) => pathPrefix === '/')
-    ) {
-      contents.push({ ...contentOf({ backend: null, at: 'spec', path: '/' }), ...lastMatch });
+    } else if (!contents.some(({ pathPrefix }) => pathPrefix === '/')) {
+      const root = { backend: null, path: '/' };
+      if (share.hasRoot && answersAtRoot(translation)) {
+        const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
+        contents.push({ ...contentOf({ ...root, at: 'spec', locations, isRoot: true }), ...lastMatch });
+      } else if (answersAll(translation) || www !== undefined) {
+        contents.push({ ...contentOf({ ...root, at: 'spec' }), ...lastMatch });
+      }
     }
     return { contents, plain: mayBePlain ? plain : plain.map((path) => ({ ...path, pipeline: null })) };
   }
@@ -155,6 +158,13 @@ export class NginxRoutes {
 /** The route also handles requests for the host that no path matches. */
 function answersAll({ route }: Translation): boolean {
   return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
+}
+
+/** ingress-nginx gives a host without the path `/` one with the annotations of its oldest Ingress, but without a backend. */
+function answersAtRoot({ route: { redirect, snippets }, isNginxClass }: Translation): boolean {
+  if (!isNginxClass) return false;
+  const responds = snippets?.main.script.some((step) => step.do.some(({ respond }) => respond !== undefined));
+  return redirect !== null || responds === true;
 }
 
 function isNotable({ verdict }: Verdict): boolean {

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { nginxPrefix } from '#operator/nginx/catalogue.ts';
+import { noNginxClass } from '#operator/nginx/options.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { rawObject } from '#test/support/objects.ts';
@@ -6,7 +8,7 @@ import { testAuthority } from '#test/support/tls.ts';
 import { base64 } from '#test/support/tls-manifests.ts';
 import { createCompiler } from '../compile.ts';
 import { ingressClaims } from './claims.ts';
-import { ingressOfFiles } from './options.ts';
+import { ingressOfFiles, type IngressOptions } from './options.ts';
 
 const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 's', port: { number: 80 } } } }];
 
@@ -24,7 +26,11 @@ function secret(namespace: string, ...names: string[]) {
 }
 
 function compiled(...objects: readonly ReturnType<typeof rawObject>[]) {
-  const compiler = createCompiler({ portMode: 'files', ingress: ingressOfFiles });
+  return compiledWith({}, ...objects);
+}
+
+function compiledWith(options: Partial<IngressOptions>, ...objects: readonly ReturnType<typeof rawObject>[]) {
+  const compiler = createCompiler({ portMode: 'files', ingress: { ...ingressOfFiles, ...options } });
   compiler.update(objects.map((object) => ({ type: 'upsert', object }) as const));
   const content = (name: string) => compiler.units().get(name)?.unit.content;
   return {
@@ -37,6 +43,33 @@ function compiled(...objects: readonly ReturnType<typeof rawObject>[]) {
     rules: (host: string) => (content(`owner/Ingress/http/${host}`) as { rules: string[] }).rules,
   };
 }
+
+describe('a host of the class nginx that `tls` does not list', () => {
+  const nginx = { ...noNginxClass, className: 'nginx', classless: true };
+  const hosts = ['a.io', 'shop.a.io', 'b.io'];
+  const web = {
+    ...ingress('a', 1, hosts, [{ hosts: ['a.io'], secretName: 'a-tls' }]),
+    annotations: { [`${nginxPrefix}server-alias`]: 'old.a.io,c.io', [`${nginxPrefix}from-to-www-redirect`]: 'true' },
+  };
+  const redirected = ({ rules }: ReturnType<typeof compiled>): string[] =>
+    hosts.filter((host) => rules(host)[0]?.endsWith('/redirect'));
+
+  it('gets a certificate of its Ingress that is valid for it, and is redirected', () => {
+    const result = compiledWith({ nginx }, web, secret('a', 'a.io', '*.a.io'));
+    expect(result.names('a')).toEqual(['a.io', 'old.a.io', 'shop.a.io', 'www.a.io']);
+    expect(redirected(result)).toEqual(['a.io', 'shop.a.io']);
+  });
+
+  it('is redirected if the default certificate is valid for it', () => {
+    const options = { nginx, defaultCertificate: 'b/b-tls' };
+    expect(redirected(compiledWith(options, web, secret('a', 'a.io'), secret('b', 'b.io')))).toEqual(['a.io', 'b.io']);
+  });
+
+  it('gets neither in our own class', () => {
+    const result = compiled(web, secret('a', 'a.io', '*.a.io'));
+    expect([result.names('a'), redirected(result)]).toEqual([['a.io'], ['a.io']]);
+  });
+});
 
 describe('the certificate of a host', () => {
   it('is not taken by an older Ingress of another namespace that has no rule for the host', () => {

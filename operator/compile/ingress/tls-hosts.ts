@@ -2,6 +2,7 @@
 // thousands of rules and entries, and must not delay others. tls.ts decides between several Ingresses with the same host.
 
 import type { IngressSpec, IngressTls } from '#operator/resources/ingress.ts';
+import { wwwCounterpart } from './nginx-claims.ts';
 
 interface TlsHosts {
   /** Hosts of the rules, without duplicates. */
@@ -31,6 +32,27 @@ export function coveredByTls(spec: IngressSpec, host: string): boolean {
   const { stated } = read(spec);
   return stated.has(host) || stated.has(wildcardOf(host));
 }
+
+/** Each host tries all of them. */
+const mostCandidates = 16;
+
+/**
+ * For the hosts and aliases that no entry lists, ingress-nginx takes the first Secret of the Ingress whose certificate is valid
+ * for them. `secrets` are names.
+ */
+export function unlistedHosts(spec: IngressSpec): {
+  readonly hosts: ReadonlySet<string>;
+  readonly secrets: readonly string[];
+} {
+  if (spec.nginx?.isNginxClass !== true || spec.tls.length === 0) return noneUnlisted;
+  const { route } = spec.nginx;
+  const { ruled, bySecret } = read(spec);
+  const names = [...ruled, ...route.aliases, ...ruled.flatMap((host) => wwwCounterpart(route, host) ?? [])];
+  const hosts = new Set(names.filter((host) => !coveredByTls(spec, host)));
+  return { hosts, secrets: [...bySecret.keys()].slice(0, mostCandidates) };
+}
+
+const noneUnlisted = { hosts: new Set<string>(), secrets: [] };
 
 function read(spec: IngressSpec): TlsHosts {
   const found = known.get(spec) ?? tlsHosts(spec);

@@ -11,6 +11,7 @@ import { emit, type Output, sameOutput } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { secretUses, tlsHostClaims } from './claims.ts';
 import { servedCell } from './class.ts';
+import { ingressOptions } from './options.ts';
 import { oldestOf } from './order.ts';
 import type { Place } from '../references.ts';
 import { secretFault, secretPair } from '../secret-pairs.ts';
@@ -23,15 +24,29 @@ const tlsHostCell: CellKind<string> = {
   compute(host, read) {
     let unruled = '';
     const holder = oldestOf(read, host)?.name;
-    for (const [, { ingress, secret, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
+    for (const [, { ingress, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
       if (!read.get(servedCell, `Ingress/${ingress}`).served) continue;
       if (holder !== undefined && namespaceOf(holder) !== namespaceOf(ingress)) continue;
+      const secret = typeof named === 'string' ? named : named.find((one) => isValidFor(read, one, host));
+      if (secret === undefined) continue;
       if (ruled) return `${ingress} ${secret}`;
       if (unruled === '') unruled = `${ingress} ${secret}`;
     }
     return unruled;
   },
 };
+
+/** For a host that no TLS entry of the Ingress lists: one of its certificates, or the default one, is valid for it. */
+export function hasCertificate(read: Reader, ingress: string, host: string): boolean {
+  if (read.get(tlsHostCell, host).startsWith(`${ingress} `)) return true;
+  const { defaultCertificate } = read.get(ingressOptions, '');
+  return defaultCertificate !== null && isValidFor(read, defaultCertificate, host);
+}
+
+function isValidFor(read: Reader, secret: string, host: string): boolean {
+  const reading = secretPair(read, secret);
+  return 'pair' in reading && covers(reading.pair.names, host);
+}
 
 function namespaceOf(ingress: string): string {
   return ingress.slice(0, ingress.indexOf('/'));

@@ -32,9 +32,9 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
   [4, /^(query|away|captured) .* => \S+(x%3Bv=1|x%3Fy|%7Bx%7D|b%20c)$/, 'groups are always escaped in URLs'],
   [7, /^(names|forced|secure) .* # response location: (\S+) => \2\/$/, 'redirects keep a trailing slash'],
   [
-    3,
-    /^(secure \/|partly \/b) .*# (status: 30[18] => 404|response strict-transport-security: .* => none)$/,
-    'annotations do not apply to requests that no path matches',
+    2,
+    /^secure \/ .*# (status: 308 => 404|response strict-transport-security: .* => none)$/,
+    'requests that no path matches get neither the redirect to HTTPS nor HSTS',
   ],
   [
     4,
