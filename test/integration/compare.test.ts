@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { compareCommand } from '#operator/commands/compare/compare.ts';
+import { backend } from '#test/support/ingress-manifests.ts';
 import { manifest } from '#test/support/manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
 import { runCommand } from '#test/support/run-command.ts';
@@ -81,11 +82,20 @@ describe('easegress compare', () => {
   it('makes up requests from Ingresses', async () => {
     const { out, seen } = await compare(['-f', '-'], ingresses);
     expect([...new Set(seen)]).toEqual([
+      'GET a.test/',
       'GET a.test/api/',
       'GET a.test/api/easegress-compare',
+      'GET easegress-compare.b.test/',
       'GET easegress-compare.b.test/status',
     ]);
-    expect(out).toContain('Ingress default/api: 2 equal (status 200)\nIngress default/web: 1 of 1 differ\n');
+    expect(out).toMatch(/^Ingress default\/api: 2 equal \(status 200\)$.*^Ingress default\/web: 1 of 1 differ$/ms);
+  });
+
+  it('also asks hosts without paths, aliases and the default backend', async () => {
+    const keys = { 'server-alias': 'b.test', 'from-to-www-redirect': 'true' };
+    const spec = { rules: [{ host: 'a.test' }], defaultBackend: backend('app') };
+    const { seen } = await compare(['-f', '-'], manifest(nginxIngress('bare', keys, { spec })));
+    expect(seen).toEqual(['GET a.test/', 'GET b.test/', 'GET easegress-compare.invalid/', 'GET www.a.test/']);
   });
 
   it('finds the hosts for a log of ingress-nginx, and only replays GET and HEAD', async () => {

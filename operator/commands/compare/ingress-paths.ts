@@ -1,6 +1,8 @@
 // The hosts and paths of Ingresses, to make up requests and to group results. Grouping only approximates the routing of
 // the two gateways: the longest path that matches wins.
 
+import { wwwCounterpart } from '#operator/compile/ingress/nginx-claims.ts';
+import type { IngressSpec } from '#operator/resources/ingress.ts';
 import { readIngress } from '#operator/resources/read-ingress.ts';
 import { regexpProblem } from '#operator/nginx/values.ts';
 import { compile } from '#proxy/primitives/regexp.ts';
@@ -24,23 +26,27 @@ const madeUp = 'easegress-compare';
 
 export class IngressPaths {
   private readonly all: readonly IngressPlace[];
+  private readonly hosts: readonly string[];
   private readonly byHost: ReadonlyMap<string, readonly IngressPlace[]>;
   private readonly byUpstream: ReadonlyMap<string, readonly IngressPlace[]>;
 
   constructor(input: Input | null) {
-    this.all = input === null ? [] : placesOf(input);
+    const ingresses = input === null ? [] : ingressesOf(input);
+    this.all = ingresses.flatMap(placesOf);
+    this.hosts = [...new Set(ingresses.flatMap(hostsOf))];
     const ordered = this.all.toSorted((a, b) => b.path.length - a.path.length || Number(b.exact) - Number(a.exact));
     this.byHost = Map.groupBy(ordered, ({ host }) => host);
     this.byUpstream = Map.groupBy(ordered, ({ upstream }) => upstream);
   }
 
-  /** Each path, and one below it, which shows rewrites. */
+  /** Each path, and one below it, which shows rewrites. Then `/` of each host, which may redirect without having a path. */
   requests(): { host: string; target: string }[] {
-    return this.all.flatMap(({ host, path, exact, matches }) => {
+    const ofPaths = this.all.flatMap(({ host, path, exact, matches }) => {
       const start = exact ? path : exampleOf(path);
       const below = `${start.replace(/\/$/, '')}/${madeUp}`;
       return (matches(below) ? [start, below] : [start]).map((target) => ({ host: exampleHost(host), target }));
     });
+    return [...ofPaths, ...this.hosts.map((host) => ({ host: exampleHost(host), target: '/' }))];
   }
 
   ingressOf(authority: string, target: string): string | undefined {
@@ -61,22 +67,43 @@ function matching(places: readonly IngressPlace[] | undefined, target: string): 
   return places?.find(({ matches }) => matches(path));
 }
 
-function placesOf({ objects, judged, compiler }: Input): IngressPlace[] {
+interface Ingress {
+  readonly namespace: string;
+  readonly name: string;
+  readonly spec: IngressSpec;
+}
+
+function ingressesOf({ objects, judged, compiler }: Input): Ingress[] {
   const options = compiler.ingress?.nginx;
   return objects
     .filter((one) => judged.has(keyOf(one)) && hasNginxClass(one, options))
-    .flatMap(({ namespace, name, spec, annotations }) =>
-      (readIngress(spec, annotations, options).value?.rules ?? []).flatMap(({ host, paths }) =>
-        paths.map(({ path, type, backend }) => ({
-          ingress: `${namespace}/${name}`,
-          host,
-          path,
-          exact: type === 'Exact',
-          upstream: backend.kind === 'service' ? `${namespace}-${backend.name}-${backend.port}` : '-',
-          matches: type === 'Exact' ? (asked: string) => asked === path : matcherOf(path),
-        })),
-      ),
-    );
+    .flatMap(({ namespace, name, spec: stated, annotations }) => {
+      const spec = readIngress(stated, annotations, options).value;
+      return spec === null ? [] : [{ namespace, name, spec }];
+    });
+}
+
+function placesOf({ namespace, name, spec }: Ingress): IngressPlace[] {
+  return spec.rules.flatMap(({ host, paths }) =>
+    paths.map(({ path, type, backend }) => ({
+      ingress: `${namespace}/${name}`,
+      host,
+      path,
+      exact: type === 'Exact',
+      upstream: backend.kind === 'service' ? `${namespace}-${backend.name}-${backend.port}` : '-',
+      matches: type === 'Exact' ? (asked: string) => asked === path : matcherOf(path),
+    })),
+  );
+}
+
+/** With their aliases. `` stands for unknown hosts, which a default backend may get. */
+function hostsOf({ spec: { rules, defaultBackend, nginx } }: Ingress): string[] {
+  const hosts = rules.map(({ host }) => host);
+  const route = nginx?.route;
+  const counterparts = hosts.flatMap(
+    (host) => (route === undefined || host === '' ? null : wwwCounterpart(route, host)) ?? [],
+  );
+  return [...hosts, ...(route?.aliases ?? []), ...counterparts, ...(defaultBackend === null ? [] : [''])];
 }
 
 const special = /[\\^$*+?()[\]{}|]/;
