@@ -19,6 +19,8 @@ export interface NginxClaim {
   readonly needsAnnotations: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
   readonly reroutes: boolean;
+  /** Whether it has `proxy-ssl-secret`, or uses TLS to its backends without. */
+  readonly backendTls: 'secret' | 'bare' | 'none';
   readonly aliases: readonly string[];
   readonly settings: readonly ClaimedSetting[];
 }
@@ -34,6 +36,7 @@ export function nginxClaim(
     regexp: paths.some(({ path }) => isRegexp(route, path)),
     needsAnnotations: needsAnnotations(translation),
     reroutes: reroutes(route.snippets),
+    backendTls: backendTlsOf(translation),
     aliases: www === null ? route.aliases : [...route.aliases, www],
     settings: route.hostSettings.map(({ keys, protects }) => ({
       key: keys[0],
@@ -41,6 +44,12 @@ export function nginxClaim(
       protects,
     })),
   };
+}
+
+function backendTlsOf({ route, stated, isNginxClass }: Translation): NginxClaim['backendTls'] {
+  if (!isNginxClass) return 'none';
+  if (stated['proxy-ssl-secret']?.trim()) return 'secret';
+  return route.pool['serviceScheme'] === 'https' ? 'bare' : 'none';
 }
 
 /** The path makes all paths of its host regular expressions. */

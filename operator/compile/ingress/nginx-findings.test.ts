@@ -45,6 +45,27 @@ describe('verdicts on annotations of ingress-nginx', () => {
     expect(told({ 'whitelist-source-range': '10.0.0.0/8' })).not.toContain('ForeignAnnotation');
   });
 
+  it('do not mention the retry policy if the Service is missing', () => {
+    const told = findings(
+      nginxIngress(
+        'b',
+        { 'proxy-next-upstream': 'error timeout http_500 http_502 http_503 http_504' },
+        { paths: { '/': 'absent' } },
+      ),
+    );
+    expect(told.join('\n')).toContain('ServiceNotFound');
+    expect(told.join('\n')).not.toContain('no pool uses');
+  });
+
+  it('say that the verification of backends does not pass to other Ingresses of the host', () => {
+    const https = { 'backend-protocol': 'HTTPS' };
+    const verified = { ...https, 'proxy-ssl-secret': 'ca', 'proxy-ssl-verify': 'on' };
+    const told = (keys: Record<string, string>): string =>
+      findings(nginxIngress('a', verified, { host: 'b', paths: { '/a': 'app' } }), nginxIngress('b', keys)).join('\n');
+    expect(told(https)).toMatch(/AnnotationDiffers: .*Ingress default\/a .* not verified/);
+    expect(told(verified) + told({})).not.toContain('AnnotationDiffers');
+  });
+
   it('only warn about missing custom headers in our own class', () => {
     const own = nginxIngress('b', { 'custom-headers': 'absent' }, { spec: { ingressClassName: 'easegress' } });
     const told = findings(own).join('\n');

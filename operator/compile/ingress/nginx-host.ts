@@ -37,6 +37,8 @@ export interface NginxShare {
   readonly overruled: readonly ForeignSetting[];
   /** Protections of another namespace, which do not reach this Ingress. `closes`: they are older than it. */
   readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
+  /** The Ingress whose `proxy-ssl-secret` ingress-nginx would also use for this one; else ``. */
+  readonly backendTlsOf: string;
   /** `namespace/name` of the canary, by key of the path. */
   readonly canaries: Readonly<Record<string, string>>;
 }
@@ -53,6 +55,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
   const settings = claims.flatMap(({ ingress, nginx }, age) =>
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: ingress, age })),
   );
+  const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.ingress ?? '';
   // The server snippet of a younger Ingress needs those requests for its own locations.
   const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
   return claims.map((claim, age): NginxShare => {
@@ -70,6 +73,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
       otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],
       lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],
       ...settingsFor(claim, age, settings),
+      backendTlsOf: claim.nginx?.backendTls === 'bare' ? withSecret : '',
       canaries: Object.fromEntries(matched),
     };
   });

@@ -125,7 +125,11 @@ export class NginxPipelines {
     this.units.push(
       ...(wanted.mayBePlain ? units.map((unit) => withPlainBackend(unit, this.portHasTls(wanted))) : units),
     );
-    const told = diagnostics.filter(({ code }) => code !== 'TlsNotVerified');
+    // Without the backend nothing uses the retry policy, which the owner of the Ingress has not written.
+    const hasBackend = targets.some(([filter]) => filter === 'proxy');
+    const told = diagnostics.filter(
+      ({ code }) => code !== 'TlsNotVerified' && (hasBackend || code !== 'PolicyWithoutEffect'),
+    );
     this.report(
       told.map((one) => ({ ...one, path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations' })),
     );

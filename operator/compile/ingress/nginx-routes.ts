@@ -176,7 +176,7 @@ function rerouteFinding(host: string): Finding {
   return { code: 'AnnotationDiffers', path: ['metadata', 'annotations'], message };
 }
 
-function shareFindings(host: string, { overruled, unreached, lostAliases }: NginxShare): Finding[] {
+function shareFindings(host: string, { overruled, unreached, lostAliases, backendTlsOf }: NginxShare): Finding[] {
   const findings = overruled.map(({ key, of }): Finding => {
     const message = `the older Ingress ${of} sets this differently for ${host}, and its setting counts; give both the same values`;
     return { code: 'AnnotationOverruled', path: nginxPath(key), message };
@@ -184,6 +184,10 @@ function shareFindings(host: string, { overruled, unreached, lostAliases }: Ngin
   for (const { key, of, closes: isClosed } of unreached) {
     const message = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces${isClosed ? closes.paths : ''}; set it here too`;
     findings.push({ code: isClosed ? 'ForeignProtection' : 'AnnotationDiffers', path: ['spec', 'rules'], message });
+  }
+  if (backendTlsOf !== '') {
+    const message = `ingress-nginx applies \`proxy-ssl-*\` of Ingress ${backendTlsOf} to all of ${host}; here these backends are not verified and get no client certificate, so set the annotations on this Ingress too`;
+    findings.push({ code: 'AnnotationDiffers', path: ['spec', 'rules'], message });
   }
   if (lostAliases.length === 0) return findings;
   const message = `${lostAliases.slice(0, 8).join(', ')} cannot be another name of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
