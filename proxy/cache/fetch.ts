@@ -68,6 +68,7 @@ export class Fetch extends Forward {
 
   head(head: ResponseHead, body: Body | null): void {
     const { stale, reason } = this.occasion;
+    this.noteOutcome(serverErrors.has(head.status));
     if (head.status === 304 && this.revalidates && stale !== null) {
       body?.cancel(null);
       return this.revalidated(stale, head.headers);
@@ -87,6 +88,7 @@ export class Fetch extends Forward {
   }
 
   error(cause: ProxyError): void {
+    this.noteOutcome(true);
     this.finish();
     if (this.receiver === null || this.serveStale(0, cause)) return;
     this.lookup.report('cache_miss', null, '');
@@ -128,6 +130,13 @@ export class Fetch extends Forward {
     const reply = replyTo(lookup.request, lookup.facts, head, stale.body);
     lookup.report('cache_revalidated', reply.headers, `fwd=${this.occasion.reason}; fwd-status=304`);
     receiver.respond(reply, reply.body);
+  }
+
+  private noteOutcome(hasFailed: boolean): void {
+    const { store, scope } = this.lookup.cache;
+    const { flight, stale } = this.occasion;
+    if (!hasFailed) store.flights.noteSuccess(flight);
+    else if (stale !== null) store.flights.noteFailure(flight, scope.now());
   }
 
   /** Returns false unless `stale-if-error` applies. */

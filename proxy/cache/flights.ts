@@ -1,9 +1,10 @@
-// What the threads of a proxy know about each other's requests to servers. Three tables are indexed by the hash of a key. A
+// What the threads of a proxy know about each other's requests to servers. Four tables are indexed by the hash of a key. A
 // collision costs an additional request or a wait, never a wrong response.
 //
 //   leases       which thread is fetching the key, and whether others wait for it
 //   uncacheable  keys whose last response could not be shared, so that waiting for the next one is useless
 //   changes      counts purges and invalidations, so that a response that was under way meanwhile is not stored
+//   failures     when the server last failed to refresh a stale response, so that it is not asked for every request
 
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { type CacheMemory, flightCount } from './memory.ts';
@@ -45,6 +46,10 @@ export class Flights {
     Atomics.notify(this.memory.leases, at);
   }
 
+  isTaken({ at, tag }: Flight): boolean {
+    return (Atomics.load(this.memory.leases, at) & tagMask) === tag;
+  }
+
   isAwaited({ at }: Flight): boolean {
     return (Atomics.load(this.memory.leases, at) & awaited) !== 0;
   }
@@ -70,6 +75,23 @@ export class Flights {
   setUncacheable({ at, tag }: Flight, isUncacheable: boolean): void {
     if (isUncacheable) Atomics.store(this.memory.uncacheable, at, tag);
     else Atomics.compareExchange(this.memory.uncacheable, at, tag, 0);
+  }
+
+  /** Milliseconds since the last refresh failed; infinite if it succeeded. */
+  sinceFailure({ at, tag }: Flight, now: number): number {
+    const { failures } = this.memory;
+    if (Atomics.load(failures, 2 * at) !== tag) return Number.POSITIVE_INFINITY;
+    // The time wraps around at 32 bits, and another thread may have read a slightly later one.
+    return Math.abs((now - Atomics.load(failures, 2 * at + 1)) | 0);
+  }
+
+  noteFailure({ at, tag }: Flight, now: number): void {
+    Atomics.store(this.memory.failures, 2 * at + 1, now);
+    Atomics.store(this.memory.failures, 2 * at, tag);
+  }
+
+  noteSuccess({ at, tag }: Flight): void {
+    Atomics.compareExchange(this.memory.failures, 2 * at, tag, 0);
   }
 
   noteChange(key: string): void {

@@ -2,6 +2,7 @@
 //
 //   look ─┬─ fresh ───────────────────────▶ serve
 //    ▲    ├─ stale-while-revalidate ──────▶ serve, and fetch in the background
+//    │    ├─ stale-if-error, in an outage ▶ the same
 //    │    ├─ nobody is fetching it ───────▶ fetch with the lease
 //    └────┴─ wait for the lease's holder    if that brings nothing: fetch without the lease
 
@@ -30,6 +31,10 @@ interface Subject {
 
 /** A request waits a second time if the first response was another variant. */
 const mostWaits = 2;
+/** After a failed refresh, the server is left alone for this long. */
+const refreshPauseMs = 1000;
+/** After this long without a further failure, requests wait for the server again. */
+const outageMs = 10_000;
 
 /** After NTLM or Negotiate, the requests of a connection are personal although they have no credentials. */
 const loggedIn = new WeakSet<ClientLink>();
@@ -145,6 +150,10 @@ class Lookup implements Requester, UpstreamCall {
     const { store, policy } = this.cache;
     if (this.facts.directives.has('only-if-cached')) return this.refuse();
     const flight = this.flight();
+    if (reason === 'stale' && stale !== null && coversError(stale.record, now) && this.isOutage(flight, now)) {
+      this.refresh(stale, now);
+      return this.serve(stale, this.waits > 0 ? 'fwd=stale; collapsed' : 'hit; detail=stale-if-error', now);
+    }
     const waitedInVain = this.awaited?.tag === flight.tag || this.waits === mostWaits;
     if (waitedInVain && stale !== null && coversError(stale.record, now)) {
       return this.serve(stale, 'fwd=stale; collapsed', now);
@@ -157,9 +166,18 @@ class Lookup implements Requester, UpstreamCall {
     this.send(new Fetch(this, { stale, reason, flight, hasLease, inBackground: false }));
   }
 
+  /** The last refresh has failed, and it is either recent or the next one is still in progress. */
+  private isOutage(flight: Flight, now: number): boolean {
+    const { flights } = this.cache.store;
+    const ms = flights.sinceFailure(flight, now);
+    return ms < outageMs || (Number.isFinite(ms) && flights.isTaken(flight));
+  }
+
   private refresh(stale: Entry, now: number): void {
+    const { flights } = this.cache.store;
     const flight = this.flight();
-    if (this.cache.store.flights.acquire(flight) !== 'acquired' || this.wasReplaced(stale, flight, now)) return;
+    if (flights.sinceFailure(flight, now) < refreshPauseMs) return;
+    if (flights.acquire(flight) !== 'acquired' || this.wasReplaced(stale, flight, now)) return;
     new Fetch(this, { stale, reason: 'stale', flight, hasLease: true, inBackground: true }).start();
   }
 

@@ -21,10 +21,12 @@ export interface Segment {
 export interface CacheMemory {
   readonly control: Int32Array;
   readonly index: Int32Array;
-  /** The three tables of flights.ts. */
+  /** The tables of flights.ts. */
   readonly leases: Int32Array;
   readonly uncacheable: Int32Array;
   readonly changes: Int32Array;
+  /** Two words for each flight: its tag, and the time. */
+  readonly failures: Int32Array;
   readonly segmentBytes: number;
   /** Changed in place, so that the start options of a thread do not keep a replaced buffer alive. */
   readonly segments: Segment[];
@@ -40,6 +42,7 @@ export function createCacheMemory(bytes: number): CacheMemory {
     leases: words(flightCount),
     uncacheable: words(flightCount),
     changes: words(flightCount),
+    failures: words(2 * flightCount),
     segmentBytes,
     segments: Array.from({ length: segmentCount }, () => ({
       generation: 0,

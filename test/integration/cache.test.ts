@@ -199,6 +199,31 @@ describe('a stale response', () => {
     expect(page.requests).toHaveLength(2);
   });
 
+  it.each(['stale-if-error', 'stale-while-revalidate'])(
+    'with %s spares a server that fails, and is replaced when that recovers',
+    async (directive) => {
+      let isDown = true;
+      const page = site.page((response, count) => {
+        if (count === 1) response.writeHead(200, stale(`, ${directive}=600`)).end('old');
+        else response.writeHead(isDown ? 503 : 200, fresh).end('new');
+      });
+      const began = performance.now();
+      for (let i = 0; i < 30; i++) expect((await page.get()).body).toBe('old');
+      expect(page.requests.length).toBeLessThanOrEqual(2 + (performance.now() - began) / 1000);
+      isDown = false;
+      await expect.poll(() => bodies(page, ''), patient).toBe('new');
+    },
+  );
+
+  it('is served without waiting for a server that has failed and now hangs', async () => {
+    const page = site.page((response, count) => {
+      if (count < 3) response.writeHead(count === 1 ? 200 : 503, stale(', stale-if-error=600')).end('old');
+    });
+    await bodies(page, '', '');
+    await expect.poll(async () => [await bodies(page, ''), page.requests.length], patient).toEqual(['old', 3]);
+    expect(cacheStatus(await page.get())).toMatch(/^easegress; hit; detail=stale-if-error; ttl=-/);
+  });
+
   it.each([
     ['plain', ', stale-if-error=600', 200],
     ['plain', ', stale-if-error=5', 503],
