@@ -17,6 +17,7 @@ import { AddressPlaces } from '#proxy/listeners/address-places.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { isLarge, trimHeap } from '#proxy/process/trim.ts';
 import { addOne, type SeriesHandle, SeriesPages, threadCell, tunnelCells } from '#proxy/process/series.ts';
+import { labelOf } from '#proxy/records/series-names.ts';
 import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { IdleConnections } from '#proxy/upstream/idle.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
@@ -104,12 +105,18 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
         now: processNow,
         counters: (key, slots) => arena.counters(key, slots),
         count: (upstream, event) => addOne(series.handle(upstreamEventSeries(upstream)), upstreamEvents.indexOf(event)),
+        breakerChanged(name, reason) {
+          const upstream = labelOf({ kind: 'upstream', name });
+          if (reason === null) log.info({ upstream }, 'circuit breaker is closed again');
+          else log.warn({ upstream, reason }, 'circuit breaker is open');
+        },
       },
       idle: countedIdle(series.thread),
       bodyIdleMs: start.upstreamIdle ?? 0,
       ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),
       thread: start.index,
       onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
+      onFailures: (failures) => answer({ type: 'failures', failures }),
       onStalled: () => addOne(series.thread, threadCell.stalledAnswers),
     },
     pipeline: {

@@ -48,7 +48,9 @@ export class Upstreams {
   }
 
   forwarder(name: string, settings: ForwarderSettings, outside: boolean): Forwarder {
-    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.kit, shared: this.queues });
+    // Clients choose these servers, so their failures say nothing about the gateway.
+    const shared = { ...this.queues, failures: null };
+    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.kit, shared });
   }
 
   /** Throws if the build fails. */

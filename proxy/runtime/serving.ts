@@ -20,6 +20,7 @@ import { createResolver } from '#proxy/upstream/resolver.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { AccessLogFormat } from '#proxy/records/observer.ts';
 import { cacheBytesFor } from './cache.ts';
+import { FailingServers } from './failing-servers.ts';
 import { shareFigures } from './fleet-figures.ts';
 import { poolStates } from './pool-reports.ts';
 import { shareLimits } from './fleet-limits.ts';
@@ -102,6 +103,7 @@ export async function startServing(
   const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
   const maxClients = clientsFor(descriptorLimit(), count, log);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
+  const failing = new FailingServers(log);
   const runtime = await createRuntime(settings, {
     log,
     now,
@@ -142,12 +144,14 @@ export async function startServing(
           cache.forgetThread(index);
         },
         ejected: (upstream, ejection) => pools.ejected(upstream, ejection),
+        failures: (failures) => failing.add(failures, now()),
         nameEvent: (name, event, text) => series.nameEvent(name, event, text),
         fatal,
       });
     },
   });
   runtime.states.add(() => poolStates(runtime.pools, now()));
+  runtime.states.add(() => failing.states(now()));
   shareFigures(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
   return { runtime, series, cache, clients: new ClientPlaces(maxClients, runtime.memory.clients) };

@@ -44,6 +44,17 @@ export interface Ejection {
   readonly hangs?: boolean;
 }
 
+/** The requests to one server since the last report. */
+export interface ServerFailures {
+  readonly upstream: string;
+  /** Empty for requests that found no endpoint. */
+  readonly endpoint: string;
+  readonly failed: number;
+  readonly requests: number;
+  /** Of the last failure. */
+  readonly reason: string;
+}
+
 /** All endpoints of a pool that fail their health check, or one that a thread has ejected. */
 export type ServerNews = { readonly upstream: string } & (
   | { readonly unhealthy: readonly string[] }
@@ -91,6 +102,7 @@ export type FromThread =
   | { type: 'drained'; cut: Cut }
   | { type: 'states'; id: number; states: readonly UnitState[] }
   | { type: 'ejected'; upstream: string; ejection: Ejection }
+  | { type: 'failures'; failures: readonly ServerFailures[] }
   | { type: 'log'; level: LogLevel; fields: LogFields; message: string }
   /** What the cell `event` of a filter's counters is called. */
   | { type: 'event'; series: string; event: number; name: string }

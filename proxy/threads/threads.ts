@@ -11,7 +11,7 @@ import type { Rejection } from '#proxy/contract/messages.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { ThreadPort } from './thread-port.ts';
-import type { Ejection, FromThread, PrepareStep, ToThread } from './thread-messages.ts';
+import type { Ejection, ServerFailures, FromThread, PrepareStep, ToThread } from './thread-messages.ts';
 
 export interface ThreadGroupOptions {
   readonly count: number;
@@ -29,6 +29,7 @@ export interface ThreadGroupOptions {
   /** Called with the name of a filter event that its schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
   readonly ejected?: (upstream: string, ejection: Ejection) => void;
+  readonly failures?: (failures: readonly ServerFailures[]) => void;
   /** Too many threads ended: the process should end too. */
   readonly fatal: (error: Error) => void;
   /** A thread that stays on one unit for this long without responding is terminated. */
@@ -259,6 +260,9 @@ export class ThreadGroup implements AsyncDisposable {
         return;
       case 'ejected':
         this.options.ejected?.(message.upstream, message.ejection);
+        return;
+      case 'failures':
+        this.options.failures?.(message.failures);
         return;
       case 'event':
         this.options.nameEvent?.(message.series, message.event, message.name);

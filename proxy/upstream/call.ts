@@ -15,6 +15,7 @@ import { repeatable } from '#proxy/exchange/repeatable-body.ts';
 import { asksUpgrade, type ExchangeObserver } from '#proxy/http/client-exchange.ts';
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from './awaited.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
+import type { FailureTally } from './failure-tally.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './pool.ts';
 import type { Selector } from './selector.ts';
 import type { SilentEndpoints } from './silent.ts';
@@ -23,6 +24,7 @@ import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstrea
 
 /** What calls need of their upstream. */
 export interface CallOwner {
+  readonly name: string;
   now(): number;
   /** Null = no time-out. */
   readonly deadlines: DeadlineQueue | null;
@@ -31,6 +33,7 @@ export interface CallOwner {
   /** `stalls` also applies to tunnels and gRPC streams. */
   readonly limitsStreams: boolean;
   readonly selector: Selector | null;
+  readonly failures: FailureTally | null;
   /** Null = its endpoints are never withdrawn. */
   readonly awaited: AwaitedCalls | null;
   /** Called when a response body has stalled. */
@@ -57,6 +60,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   later: AwaitingCall | null = null;
   withdrawal: Withdrawal | null = null;
   endpoint = '';
+  uploadedAt: number | null = null;
   target: Target;
   private readonly owner: CallOwner;
   private readonly request: UpstreamRequest;
@@ -183,6 +187,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   requestTaken(): void {
     const { deadlines } = this.owner;
     this.taken = true;
+    if (this.request.body !== null) this.uploadedAt = this.owner.now();
     if (deadlines === null || this.headSeen || this.over) return;
     deadlines.remove(this);
     deadlines.add(this);
@@ -197,6 +202,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     const goesOn = body !== null || this.request.body !== null;
     if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isCall(head))))
       this.owner.stalls?.add(this);
+    this.owner.failures?.responded(this.owner.name, this.endpoint, head.status);
     this.owner.selector?.responded(this, this.request, head);
     if (head.status === 101 && this.owner.limitsStreams) head.hasIdleTimeout = true;
     this.callbacks.head(head, body);
@@ -303,10 +309,10 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     else this.abandonAnswer(why);
   }
 
-  /** A failure during an upload may be the fault of the client, who must not be able to eject servers. */
   private blame(error: ProxyError): void {
-    const uploading = this.request.body !== null && this.sends > 0 && !this.taken;
-    if (!uploading || error.retry === 'unsent') this.owner.selector?.failed(this.endpoint, error);
+    if (mayBeClientsFault(this, error)) return;
+    this.owner.failures?.failed(this.owner.name, this.endpoint, error);
+    this.owner.selector?.failed(this.endpoint, error);
   }
 
   private addLoad(change: number): void {
@@ -335,7 +341,10 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
 
   private use(connection: OriginConnection): void {
     const { request } = this;
-    if (request.body !== null) this.body ??= repeatable(request.body);
+    if (request.body !== null) {
+      this.body ??= repeatable(request.body);
+      this.uploadedAt ??= Number.POSITIVE_INFINITY;
+    }
     const { deadline } = request;
     if (deadline !== undefined) {
       request.headers.set('grpc-timeout', writeTimeout(deadline - this.owner.now()));
@@ -410,6 +419,11 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.cancelConnect = null;
     this.releaseBody(cause);
   }
+}
+
+/** A client that stalls its upload must not be able to eject servers or open a circuit breaker. */
+export function mayBeClientsFault(call: UpstreamCall | null, error: ProxyError): boolean {
+  return call?.uploadedAt === Number.POSITIVE_INFINITY && error.retry !== 'unsent';
 }
 
 const safe: ReadonlySet<string> = new Set(['GET', 'HEAD']);

@@ -22,6 +22,10 @@ export abstract class CallbackRelay implements UpstreamCallbacks {
     return this.call?.endpoint ?? '';
   }
 
+  get uploadedAt(): number | null {
+    return this.call?.uploadedAt ?? null;
+  }
+
   get link(): ClientLink | null {
     return this.callbacks.link ?? null;
   }

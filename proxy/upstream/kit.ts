@@ -1,11 +1,12 @@
 // What the upstreams of a thread get from their surroundings, and the deadline queues that they share.
 
-import type { Ejection } from '#proxy/threads/thread-messages.ts';
+import type { Ejection, ServerFailures } from '#proxy/threads/thread-messages.ts';
 import { withdrawalMs } from './awaited.ts';
 import { looksUntilStalled } from './call.ts';
 import { type ConnectKit, connectTimeoutMs } from './connect.ts';
 import type { ConnectPolicy } from './connect-policy.ts';
 import { type Clock, DeadlineQueue } from './deadlines.ts';
+import { FailureTally } from './failure-tally.ts';
 import type { IdleConnections } from './idle.ts';
 import type { SharedCounters } from './policies.ts';
 import { idleTimeoutMs } from './pool.ts';
@@ -28,6 +29,8 @@ export interface UpstreamKit extends Clock {
   readonly thread?: number;
   /** This thread has ejected an endpoint. */
   readonly onEjected?: (upstream: string, ejection: Ejection) => void;
+  /** Without it, failures are not counted by server. */
+  readonly onFailures?: (failures: readonly ServerFailures[]) => void;
   /** Without it, counters are not shared between threads. */
   readonly common?: SharedCounters;
   /** Without it, the upstream creates its own queues. */
@@ -43,6 +46,7 @@ export interface UpstreamQueues {
   /** Timeouts that pools set, by milliseconds. Most pools use the same ones. */
   readonly byLength: Map<number, DeadlineQueue>;
   readonly silent: SilentEndpoints;
+  readonly failures: FailureTally | null;
 }
 
 export function createQueues(kit: UpstreamKit): UpstreamQueues {
@@ -54,11 +58,13 @@ export function createQueues(kit: UpstreamKit): UpstreamQueues {
     idle: new DeadlineQueue(idleTimeoutMs, kit),
     byLength: new Map(),
     silent: new SilentEndpoints(),
+    failures: kit.onFailures === undefined ? null : new FailureTally(kit, kit.onFailures),
   };
 }
 
 /** Disposes of the queues; their entries no longer expire. */
-export function disposeQueues({ connect, stalls, withdrawals, idle, byLength }: UpstreamQueues): void {
+export function disposeQueues({ connect, stalls, withdrawals, idle, byLength, failures }: UpstreamQueues): void {
+  failures?.dispose();
   connect.deadlines.dispose();
   stalls?.dispose();
   withdrawals?.dispose();

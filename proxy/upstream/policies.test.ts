@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { answer, type RawOrigin, startRawOrigin } from '#test/support/raw-origin.ts';
 import { TestUpstreams } from '#test/support/test-upstream.ts';
-import { Answer, ask, makeRequest } from '#test/support/upstream-call.ts';
+import { Answer, ask, makeRequest, PushBody } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
 import type { BreakerPolicy } from './circuit-breaker.ts';
 
@@ -85,6 +85,44 @@ describe('the circuit breaker of an upstream', () => {
       call.cancel(new ProxyError('UpstreamTimeout', 'a filter has waited long enough'));
     }
     expect((await ask(upstream)).failure?.code).toBe('CircuitOpen');
+  });
+});
+
+describe('a slow upload', () => {
+  const touchy = { ...breaker, size: 1, minimum: 1, slowMs: 400 };
+
+  it.each([{ timeout: 500 }, { timeLimit: 500 }])('that ends with %j does not open the circuit', async (limit) => {
+    await using origin = await startRawOrigin(() => {});
+    using upstreams = new TestUpstreams();
+    const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { ...limit, breaker: touchy } }));
+    const sent = new Answer();
+    upstream.send(makeRequest({ method: 'POST', body: new PushBody(10) }), sent);
+    await origin.waitForConnections(1);
+    await origin.connections[0]?.until(({ received }) => received !== '');
+    upstreams.clock.advance(2000);
+    expect([sent.failure?.code, [...upstream.states()]]).toEqual(['UpstreamTimeout', []]);
+  });
+
+  it.each([
+    [0, []],
+    [400, [{ state: 'open' }]],
+  ])('is judged by the %i ms that the server takes afterwards', async (ms, states) => {
+    await using origin = await startRawOrigin(() => {});
+    using upstreams = new TestUpstreams();
+    const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content: { breaker: touchy } }));
+    const [body, sent] = [new PushBody(4), new Answer()];
+    upstream.send(makeRequest({ method: 'POST', body }), sent);
+    await origin.waitForConnections(1);
+    const [connection] = origin.connections;
+    await connection?.until(({ received }) => received !== '');
+    upstreams.clock.advance(1000);
+    body.push(Buffer.from('last'));
+    body.end(null);
+    await connection?.until(({ received }) => received.endsWith('last'));
+    upstreams.clock.advance(ms);
+    connection?.send(answer('yes'));
+    await expect.poll(() => sent.status).toBe(200);
+    expect([...upstream.states()]).toMatchObject(states);
   });
 });
 

@@ -7,6 +7,7 @@ import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { breakerState } from './breaker-state.ts';
+import { mayBeClientsFault } from './call.ts';
 import { CallbackRelay } from './callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
@@ -21,6 +22,8 @@ export interface SharedCounters {
   /** The same ones for the same key. */
   counters(key: string, slots: number): Int32Array;
   count?(upstream: string, event: UpstreamEvent): void;
+  /** A closed circuit has opened for this reason, or has closed again (null). */
+  breakerChanged?(upstream: string, reason: string | null): void;
 }
 
 export class Policies {
@@ -49,9 +52,13 @@ export class Policies {
     this.codes = breaker?.codes ?? [];
     this.name = name;
     this.breaker = breaker === undefined ? null : sharedBreaker(name, breaker, kit.shared);
-    if (this.breaker === null) return;
-    this.breaker.onChange = (to) => {
-      if (to !== 'halfOpen') this.count(to === 'open' ? 'breaker_opened' : 'breaker_closed');
+    const circuit = this.breaker;
+    if (circuit === null) return;
+    circuit.onChange = (to) => {
+      if (to === 'halfOpen') return;
+      this.count(to === 'open' ? 'breaker_opened' : 'breaker_closed');
+      if (circuit.opening.times > 1) return;
+      this.shared.breakerChanged?.(name, breakerState(circuit, this.shared.now())?.reason ?? null);
     };
   }
 
@@ -118,7 +125,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
 
   /** A timeout of a filter counts as a failure; a client that disconnects does not. */
   cancel(cause: ProxyError): void {
-    this.end(cause.source === 'upstream' ? true : null);
+    this.endWith(cause);
     this.call?.cancel(cause);
   }
 
@@ -128,7 +135,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   error(cause: ProxyError): void {
-    this.end(cause.source === 'upstream' ? true : null);
+    this.endWith(cause);
     this.callbacks.error(cause);
   }
 
@@ -139,9 +146,19 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
       `no response within the limit of ${this.policies.limits?.ms ?? 0} ms`,
     );
     this.policies.count('time_limit_exceeded');
-    this.end(true);
+    this.endWith(error);
     this.call?.cancel(error);
     this.callbacks.error(error);
+  }
+
+  private endWith(cause: ProxyError): void {
+    this.end(cause.source === 'upstream' && !mayBeClientsFault(this.call, cause) ? true : null);
+  }
+
+  /** The duration of an upload depends on the client, so it does not make a call slow. */
+  private duration(now: number): number {
+    const { uploadedAt } = this;
+    return uploadedAt === null ? now - this.startedAt : Math.max(0, this.policies.owner.clock.now() - uploadedAt);
   }
 
   /** `failed` is null if the outcome does not depend on the server. */
@@ -153,7 +170,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     if (breaker === null || this.permit === notPermitted) return;
     const now = shared.now();
     if (failed === null) breaker.release(this.permit);
-    else breaker.record(this.permit, { failed, ms: now - this.startedAt }, now);
+    else breaker.record(this.permit, { failed, ms: this.duration(now) }, now);
   }
 }
 

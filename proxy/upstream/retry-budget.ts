@@ -5,7 +5,7 @@ const share = 0.5;
 const reserve = 10;
 /** Per millisecond. */
 const refill = 1 / 1000;
-/** Retries that can be saved up for a burst of failures. */
+/** Retries that can be saved up for a burst of failures, in addition to one for each request in progress. */
 const most = 100;
 /** How long an exhausted budget is reported. */
 const reportMs = 15_000;
@@ -15,8 +15,9 @@ export class RetryBudget {
   private refilledAt = 0;
   private ranOutAt = Number.NEGATIVE_INFINITY;
 
-  request(): void {
-    if (this.left < most) this.left += share;
+  /** Requests pile up at a server that hangs, and then time out together. */
+  request(inProgress: number): void {
+    this.left = Math.min(this.left + share, most + inProgress);
   }
 
   /** Returns false if the budget is exhausted. */

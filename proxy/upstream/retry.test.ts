@@ -118,12 +118,21 @@ describe('the back-off', () => {
 });
 
 describe('the budget', () => {
+  it.each([
+    [1000, 1000],
+    [0, 100],
+  ])('after 5,000 requests, of which %i still wait for a server that hangs, allows %i retries', (waiting, retries) => {
+    const budget = new RetryBudget();
+    for (let i = 0; i < 5000; i++) budget.request(Math.floor((i * waiting) / 5000));
+    expect(Array.from({ length: 1000 }, () => budget.take(0)).filter(Boolean)).toHaveLength(retries);
+  });
+
   it('lets all of few requests be repeated, and half of many', () => {
     const budget = new RetryBudget();
     const repeated = (requests: number, apart: number, from: number): number => {
       let count = 0;
       for (let i = 0; i < requests; i++) {
-        budget.request();
+        budget.request(0);
         for (let again = 0; again < 2; again++) if (budget.take(from + i * apart)) count++;
       }
       return count;

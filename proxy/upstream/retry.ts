@@ -21,6 +21,8 @@ export type RetryPolicy = NonNullable<UpstreamContent['retry']>;
 export interface RetryOwner {
   readonly clock: Clock & { random(): number };
   readonly retryBudget: RetryBudget;
+  /** Attempts in progress. */
+  readonly active: number;
   /** One attempt, to none of the endpoints that `failed` unless there is no other. */
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall;
 }
@@ -54,7 +56,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   }
 
   begin(): this {
-    this.owner.retryBudget.request();
+    this.owner.retryBudget.request(this.owner.active);
     this.attempt();
     return this;
   }

@@ -17,6 +17,7 @@ import { type ConnectKit, type ConnectTarget, TlsTarget, tlsContext } from './co
 import { Concurrency } from './concurrency.ts';
 import type { DeadlineQueue } from './deadlines.ts';
 import { endpointServers } from './endpoint-servers.ts';
+import type { FailureTally } from './failure-tally.ts';
 import { Http2Pool } from './http2-pool.ts';
 import { IdleBudget } from './idle.ts';
 import { createQueues, disposeQueues, queueOf, type UpstreamKit, type UpstreamQueues } from './kit.ts';
@@ -77,7 +78,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private readonly policies: Policies | null;
   /** Null until a request may be repeated. */
   private budgetOfRetries: RetryBudget | null = null;
-  private active = 0;
+  active = 0;
   private disposed = false;
 
   constructor(name: string, content: UpstreamContent, kit: UpstreamKit) {
@@ -100,6 +101,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   get silent(): SilentEndpoints {
     return this.queues.silent;
+  }
+
+  get failures(): FailureTally | null {
+    return this.queues.failures;
   }
 
   get stalls(): DeadlineQueue | null {
@@ -156,7 +161,9 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     target ??= tied ? this.tiedTarget(request, callbacks) : this.pick(request, callbacks);
     if (target === null) {
       const lacking = this.targets.length === 0 ? 'usable' : 'healthy';
-      callbacks.error(new ProxyError('NoEndpoint', `${this.title} has no ${lacking} endpoint`));
+      const error = new ProxyError('NoEndpoint', `${this.title} has no ${lacking} endpoint`);
+      this.failures?.failed(this.name, '', error);
+      callbacks.error(error);
       return noCall;
     }
     if (!target.upgrades && asksUpgrade(request)) {

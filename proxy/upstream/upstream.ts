@@ -61,6 +61,8 @@ export interface UpstreamCallbacks {
 export interface UpstreamCall {
   /** `host:port` it went to, `` while none was chosen. For log and metrics. */
   readonly endpoint: string;
+  /** When the request body had been sent, on the upstream's clock. Infinite during the upload, null before it or without one. */
+  readonly uploadedAt?: number | null;
   /** Gives up: the connection is closed unless the exchange had ended cleanly. Never counts against the upstream. */
   cancel(cause: ProxyError): void;
 }

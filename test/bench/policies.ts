@@ -33,7 +33,12 @@ const policies: Partial<UpstreamContent> = {
 export function measurePolicies(server: Upstream): number {
   const clock = { now: processNow, random: Math.random, timer: () => () => {} };
   const guarded = new Policies(server.name, upstreamContentOf({ content: policies }), {
-    owner: { clock, retryBudget: new RetryBudget(), attempt: (request, callbacks) => server.send(request, callbacks) },
+    owner: {
+      clock,
+      active: 0,
+      retryBudget: new RetryBudget(),
+      attempt: (request, callbacks) => server.send(request, callbacks),
+    },
     shared: { now: processNow, counters: (_, slots) => new Int32Array(new SharedArrayBuffer(slots * 4)) },
     limits: new DeadlineQueue(1000, clock),
   });

@@ -46,6 +46,21 @@ async function states(): Promise<unknown> {
 
 const busy = answer('no', 'HTTP/1.1 503 Busy');
 
+it('names the servers that fail in a pool without any policy, with the reason', async () => {
+  const bad = await origin((connection) => connection.send(busy));
+  const good = await origin((connection) => connection.send(answer('yes')));
+  await serve('bare', [], {}, bad, good);
+  for (let i = 0; i < 12; i++) await ask('bare');
+  const failing = {
+    object: 'Pipeline default/bare',
+    subject: `server 127.0.0.1:${bad.port}`,
+    state: 'failing',
+    reason: expect.stringContaining('(status 503)'),
+  };
+  await expect.poll(states, { timeout: 20_000 }).toMatchObject([failing]);
+  expect(world.logs.filter(({ message }) => message === 'server is failing')).toHaveLength(1);
+});
+
 describe('Retry', () => {
   it('hides a server that fails from clients, and the access log has each attempt', async () => {
     const bad = await origin((connection) => connection.send(busy));
@@ -116,6 +131,9 @@ describe('CircuitBreaker', () => {
     expect(await states()).toContainEqual(
       expect.objectContaining({ state: 'open', reason: '4 of 4 calls failed (threshold 50%)' }),
     );
+    expect(world.logs.filter(({ message }) => message === 'circuit breaker is open')).toMatchObject([
+      { fields: { upstream: 'default/fuse/proxy/pools[0]', reason: '4 of 4 calls failed (threshold 50%)' } },
+    ]);
     // Another policy is another circuit.
     await serve('fuse', [{ ...policy, slidingWindowSize: 5 }], { circuitBreakerPolicy: 'fuse' }, server);
     expect((await ask('fuse')).body).toBe('yes');
