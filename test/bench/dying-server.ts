@@ -1,0 +1,113 @@
+// Counts the GET requests that fail when one of five servers is killed, hangs or answers 500. Each of 600 clients sends its
+// next request as soon as it has a response. The server dies after a fifth of the time and stays in the pool.
+//
+//   node test/bench/dying-server.ts [--check] [--write] [--seconds 10]
+
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { Agent, get } from 'node:http';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { keepFigures, measuredOn } from '#test/support/figures.ts';
+import { Fleet, until } from '#test/support/fleet.ts';
+import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { accepts } from './processes.ts';
+
+interface Setup {
+  readonly title: string;
+  readonly pool: Readonly<Record<string, unknown>>;
+  readonly resilience?: readonly object[];
+  /** Absent if the result is only shown for comparison. */
+  readonly isMet?: (failedShare: number) => boolean;
+}
+
+const { values: flags } = parseArgs({
+  options: { check: { type: 'boolean' }, write: { type: 'boolean' }, seconds: { type: 'string', default: '10' } },
+});
+const clients = 600;
+const durationMs = Number(flags.seconds) * 1000;
+const faults = { 'is killed': 'SIGKILL', hangs: 'SIGSTOP', 'answers 500': 'SIGUSR2' } as const;
+const setups: readonly Setup[] = [
+  {
+    title: 'Retry',
+    pool: { retryPolicy: 'again' },
+    resilience: [{ name: 'again', kind: 'Retry' }],
+    isMet: (share) => share === 0,
+  },
+  { title: '`outlierDetection`', pool: { outlierDetection: {} }, isMet: (share) => share < 0.001 },
+  { title: 'neither', pool: {} },
+];
+
+async function startServers(ports: readonly number[]): Promise<ReturnType<typeof spawn>> {
+  const script = path.join(import.meta.dirname, 'dying-server-process.ts');
+  const child = spawn(process.execPath, [script, ...ports.map(String)], { stdio: 'inherit' });
+  // SIGTERM would not end a stopped process.
+  stack.defer(() => void child.kill('SIGKILL'));
+  for (const port of ports) await until('a server listens', () => accepts(port));
+  return child;
+}
+
+function succeeds(target: string, agent: Agent): Promise<boolean> {
+  return new Promise((resolve) => {
+    get({ host: '127.0.0.1', port, path: target, agent }, (response) => {
+      response.on('close', () => resolve(response.complete && response.statusCode === 200)).resume();
+    }).on('error', () => resolve(false));
+  });
+}
+
+async function load(target: string): Promise<{ sent: number; failed: number }> {
+  const agent = new Agent({ keepAlive: true });
+  const counts = { sent: 0, failed: 0 };
+  const end = performance.now() + durationMs;
+  const client = async (): Promise<void> => {
+    for (; performance.now() < end; counts.sent++) if (!(await succeeds(target, agent))) counts.failed++;
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+  agent.destroy();
+  return counts;
+}
+
+const dir = mkdtempSync(path.join(tmpdir(), 'dying-server-'));
+await using stack = new AsyncDisposableStack();
+stack.defer(() => rmSync(dir, { recursive: true, force: true }));
+const port = await reservePort();
+const healthy = [await reservePort(), await reservePort(), await reservePort(), await reservePort()];
+const cases = [];
+for (const setup of setups) {
+  for (const [fault, signal] of Object.entries(faults)) {
+    cases.push({ ...setup, fault, signal, name: `case${cases.length}`, dyingPort: await reservePort() });
+  }
+}
+const pipelines = cases.map(({ name, pool, resilience = [], dyingPort }) => {
+  const servers = [...healthy, dyingPort].map((each) => ({ url: `http://127.0.0.1:${each}` }));
+  return pipeline(name, [{ name: 'proxy', kind: 'Proxy', pools: [{ servers, timeout: '2s', ...pool }] }], {
+    resilience,
+  });
+});
+const routes = cases.map(({ name }) => route(`/${name}`, name));
+const fleet = stack.use(new Fleet({ dir, threads: 2, core: null }));
+writeFileSync(path.join(fleet.manifests, 'web.yaml'), manifest(server('web', port, routes), ...pipelines));
+await startServers(healthy);
+await fleet.startOperator();
+await fleet.startProxy(1);
+
+console.log(`Measured on ${measuredOn()}.\n`);
+const lines = ['| The pool has | One server | Requests | Failed | Target |', '|---|---|---|---|---|'];
+console.log(lines.join('\n'));
+for (const { name, title, fault, signal, dyingPort, isMet } of cases) {
+  const dying = await startServers([dyingPort]);
+  const [{ sent, failed }] = await Promise.all([
+    load(`/${name}`),
+    sleep(durationMs / 5).then(() => dying.kill(signal)),
+  ]);
+  dying.kill('SIGKILL');
+  const met = isMet?.(failed / sent);
+  const verdict = met === undefined ? 'none' : met ? 'met' : 'missed';
+  lines.push(`| ${title} | ${fault} | ${sent} | ${failed} (${((100 * failed) / sent).toFixed(3)} %) | ${verdict} |`);
+  console.log(lines.at(-1));
+  if (flags.check === true && met === false) process.exitCode = 1;
+}
+if (flags.write === true) keepFigures('dying-server', `Measured on ${measuredOn()}.\n\n${lines.join('\n')}`);
