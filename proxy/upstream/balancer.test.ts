@@ -80,3 +80,54 @@ it.each(['weightedRoundRobin', 'leastRequest'] as const)('%s interleaves idle ta
   const balancer = createBalancer(policy, targets(5, 1, 1, 0), { random: seeded(), position: 0 });
   expect(Array.from({ length: 14 }, () => balancer.pick(request)?.name[1]).join('')).toBe('0010200'.repeat(2));
 });
+
+it.each([
+  ['random', [1, 1, 1, 1, 1]],
+  ['weightedRandom', [1, 2, 3, 4, 10]],
+] as const)('%s passes a chi-squared test with the weights %j', (policy, weights) => {
+  const counts = shares(policy, targets(...weights), 100_000);
+  const total = weights.reduce((sum: number, weight) => sum + weight, 0);
+  const deviations = weights.map((weight, index) => {
+    const expected = (100_000 * weight) / total;
+    return ((counts.get(`t${index}`) ?? 0) - expected) ** 2 / expected;
+  });
+  // p > 0.001 with four degrees of freedom.
+  expect(deviations.reduce((sum, deviation) => sum + deviation)).toBeLessThan(18.47);
+});
+
+describe('least requests', () => {
+  const loaded = (count: number) => Array.from({ length: count }, () => ({ weight: 1, load: { active: 0 } }));
+
+  it('keeps queues short in a pool that it only samples, while requests end at random', () => {
+    const [set, random] = [loaded(1000), seeded()];
+    const balancer = createBalancer('leastRequest', set, { random, position: 0 });
+    const inProgress: (typeof set)[number][] = [];
+    let longest = 0;
+    for (let i = 0; i < 10_000; i++) {
+      const target = balancer.pick(request);
+      if (target === null) throw new Error('no target');
+      longest = Math.max(longest, ++target.load.active);
+      if (inProgress.push(target) < set.length) continue;
+      for (const { load } of inProgress.splice(Math.floor(random() * set.length), 1)) load.active--;
+    }
+    // Two choices give ln ln N / ln 2, which is 2.8.
+    expect(longest).toBeLessThanOrEqual(3);
+  });
+
+  it('gives a server that is ten times slower at most 15 % of its fair share', () => {
+    const set = loaded(5);
+    const balancer = createBalancer('leastRequest', set, { random: seeded(), position: 0 });
+    const ends = new Map<number, typeof set>();
+    let slow = 0;
+    for (let time = 0; time < 10_000; time++) {
+      for (const { load } of ends.get(time) ?? []) load.active--;
+      const target = balancer.pick(request);
+      if (target === null) throw new Error('no target');
+      target.load.active++;
+      if (target === set[0]) slow++;
+      const end = time + (target === set[0] ? 200 : 20);
+      ends.set(end, [...(ends.get(end) ?? []), target]);
+    }
+    expect(slow).toBeLessThanOrEqual(0.15 * 2000);
+  });
+});
