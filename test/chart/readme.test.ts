@@ -25,6 +25,22 @@ describe('the first page', () => {
   });
 });
 
+describe('the upgrade page', () => {
+  const text = readFileSync(path.join(chartFolder, '..', '..', 'docs', 'upgrade.md'), 'utf8');
+  const command = /^ *helm upgrade .*$/m.exec(text)?.[0] ?? '';
+
+  // The default tag is the same for all builds of a version, so it neither replaces Pods nor tells the revisions apart.
+  it.each(['operator', 'proxy'] as const)('gives the %s another image', async (component) => {
+    const flags = command.match(/--set \S+/g)?.flatMap((flag) => flag.split(' ')) ?? [];
+    const [before, after] = await Promise.all([render(), render({}, { flags })]);
+    expect(after.workload(component).container['image']).not.toBe(before.workload(component).container['image']);
+  });
+
+  it('keeps the values of the release, which helm drops when it is given others', () => {
+    expect(command).toContain('--reset-then-reuse-values');
+  });
+});
+
 describe("the chart's page", () => {
   it('has files of values', () => {
     expect(files.length).toBeGreaterThan(5);
