@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { askAt, command, kubectl, proxyAddress, TestSpace } from '#test/support/cluster.ts';
 import { expectNothingLost, under, type LoadTarget } from '#test/support/cluster-load.ts';
 import { until } from '#test/support/fleet.ts';
@@ -61,11 +61,14 @@ describe('nothing is lost', { timeout: 240_000 }, () => {
     await space.kubectl('scale', 'deployment/web', '--replicas=3');
     await space.kubectl('rollout', 'status', 'deployment/web', '--timeout=60s');
     const pods = await space.kubectl('get', 'pods', '-l', 'app=web', '-o', 'jsonpath={.items[*].metadata.name}');
+    const [silent = ''] = pods.split(' ');
+    // It never becomes ready again, and a retry of this test would wait for it.
+    onTestFinished(async () => void (await space.kubectl('delete', 'pod', silent, '--wait=false')));
     const { sent, ok, failed } = await under(target, async () => {
-      await silence(pods.split(' ')[0] ?? '');
+      await silence(silent);
       await sleep(60_000);
     });
-    expect(failed.filter((line) => !line.includes(' POST 504 '))).toEqual([]);
+    expect(failed.filter((line) => !line.includes(` POST ${target.host} 504 `))).toEqual([]);
     expect(ok + failed.length).toBe(sent);
     // Those that were on their way to it.
     expect(failed.length).toBeLessThanOrEqual(10);
