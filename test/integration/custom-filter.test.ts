@@ -110,6 +110,20 @@ describe('a filter of your own', () => {
     expect((await world.get(port, '/')).body).toBe('Hi world');
   });
 
+  it('can be replaced although its dispose throws, also by a file in UTF-16', async () => {
+    const port = await reservePort();
+    const web = manifest(server('web', port, [route('/', 'own')]), custom('hello.ts'));
+    const broken = hello('Hello').replace('handle:', "dispose() { throw new Error('no'); }, handle:");
+    await using world = await startWorld({ manifests: { 'web.yaml': web, 'hello.ts': broken }, via: 'in-process' });
+    await world.write('hello.ts', hello('Hi'));
+    expect((await world.get(port, '/')).body).toBe('Hi world');
+    await world.until('it is logged', () => world.logs.some(({ fields }) => fields['reason'] === 'hello.ts:6: no'));
+    expect(world.logs.filter(({ level }) => level === 'error')).toEqual([]);
+
+    writeFileSync(path.join(world.manifests, 'hello.ts'), `\ufeff${hello('Hey')}`, 'utf16le');
+    await expect.poll(async () => (await world.get(port, '/')).body).toBe('Hey world');
+  });
+
   it('jumps by its results, counts its events, and is named in the log when it fails', async () => {
     const port = await reservePort();
     const web = (result: string) =>

@@ -1,5 +1,5 @@
-// What the default export of a module must look like, and the values of `spec` by the fields that it declares. Nothing in a
-// module was checked before: it may be JavaScript.
+// Validates the default export of a module, and `spec` against the fields that it declares. Modules are not type-checked,
+// and may be JavaScript.
 
 import { nearest } from '#proxy/primitives/nearest.ts';
 import type { Definition, Field, Filter, Values } from './public-types.ts';

@@ -26,6 +26,13 @@ async function ended(run: FilterRun): Promise<FilterRun> {
   return run;
 }
 
+function watchedKit(): { readonly kit: TestKit; readonly warnings: string[] } {
+  const kit = new TestKit(custom);
+  const warnings: string[] = [];
+  kit.warn = (fields) => warnings.push(String(fields['reason']));
+  return { kit, warnings };
+}
+
 describe('what a filter sees', () => {
   it('is the request, with names of headers in any case', async () => {
     const bench = await load(
@@ -111,12 +118,32 @@ describe('a filter that is wrong', () => {
     ['throw "no";', 'own.ts: no'],
     ['return "other";', 'own.ts: `handle` returned "other", which is not among `results`'],
     ['ctx.respond({ status: 99 });', 'own.ts:3: `status` must be an integer from 200 to 599, not 99'],
+    ['ctx.request.method = "get it";', 'own.ts:3: `method` must be a word such as GET, not "get it"'],
+    ['ctx.respond({}); ctx.response.status = 42;', 'own.ts:3: `status` must be an integer from 200 to 599, not 42'],
+    ['return ctx.respond({ body: { a: 1 } });', 'own.ts:3: a body must be a string or a Uint8Array'],
+    ['return new Response("hi");', 'own.ts: `handle` returned an object; to respond, write `return ctx.respond('],
     ['ctx.request.target = "a b";', 'own.ts:3: `target` must start with /'],
   ])('fails its own request: %s', async (body, message) => {
     const bench = await load(handling(body));
     const { end, ctx, response } = await ended(bench.send());
     expect([end, response?.status]).toEqual(['failed', 500]);
     expect(ctx.failure?.message).toContain(`filter it: ${message}`);
+  });
+
+  it('is told when it responds without returning the result', async () => {
+    const { kit, warnings } = watchedKit();
+    await ended((await load(handling('ctx.respond({ status: 403 }); return "";'), {}, kit)).send());
+    expect(warnings).toEqual([]);
+    await ended((await load(handling('ctx.respond({ status: 403 });'), {}, kit)).send());
+    expect(warnings).toEqual([expect.stringContaining('write `return ctx.respond(')]);
+  });
+
+  it.each([
+    ['imported.ts', 'export function check() {\nthrow new Error("no"); }', 'own.ts: imported.ts:2: no'],
+    ['unparsed.ts', '\n\nexport const check = ;', 'own.ts: unparsed.ts:3: Expression expected'],
+  ])('is named with the line in %s, which it imports', async (name, text, message) => {
+    writeFileSync(path.join(folder, name), text);
+    await expect(load(`import { check } from './${name}'; export default { create: check };`)).rejects.toThrow(message);
   });
 
   it('fails its own request when it never answers', async () => {
@@ -138,6 +165,11 @@ it('reads what it imports again when the module changes', async () => {
     seen.push((await ended((await load(text)).send())).text);
   }
   expect(seen).toEqual(['one', 'two']);
+});
+
+it('takes header values of other types as text, like `Headers` of fetch', async () => {
+  const run = await ended((await load(handling('return ctx.respond({ headers: { "Retry-After": 5 } });'))).send());
+  expect(run.response?.headers.get('retry-after')).toBe('5');
 });
 
 it('can come from a package', async () => {

@@ -1,11 +1,12 @@
-// Custom: a filter that people have written themselves (public-types.ts). It runs in the data thread like all others. What it
-// throws names the line of its file.
+// Custom: runs a user's filter (public-types.ts) in the data thread, like the built-in ones. Its errors are reported with
+// their file and line.
 
 import path from 'node:path';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
+import { fileText } from '../file-text.ts';
 import { readDefinition, readFilter, readSpec } from './definition.ts';
-import { lineOf, loadModule } from './load-module.ts';
+import { importedPlaceOf, lineOf, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
 import { reportRejections } from './stray-promises.ts';
@@ -15,7 +16,7 @@ export const custom = defineFilter({
   schema: customSchema,
   async create(spec, scope) {
     const source = { valueFrom: moduleSource(spec.module) };
-    const text = scope.value(source);
+    const text = fileText(scope.bytes(source));
     const name = moduleName(spec.module);
     // A module from a ConfigMap has no file, and finds packages from the working directory.
     const file = scope.fileOf(source) || path.resolve(name.replaceAll('/', '_'));
@@ -36,6 +37,10 @@ export const custom = defineFilter({
   },
 });
 
+const forgottenReturn = new Error(
+  "`handle` called `ctx.respond` but returned nothing, so the next filter runs; write `return ctx.respond(…)`, or return '' if that is intended",
+);
+
 interface Surroundings {
   readonly spec: CustomSpec;
   readonly scope: FilterScope;
@@ -51,6 +56,7 @@ class CustomInstance implements FilterInstance {
   private readonly file: string;
   private readonly timeoutMs: number;
   private readonly endReports: () => void;
+  private readonly warn: (error: unknown) => void;
 
   constructor(own: Filter, { spec, scope, file, results }: Surroundings) {
     this.own = own;
@@ -60,6 +66,7 @@ class CustomInstance implements FilterInstance {
     this.timeoutMs = durationMs(spec.timeout);
     const trouble = scope.trouble(this.module, 'a promise of a filter was rejected, and nothing handled it');
     this.endReports = reportRejections({ file, report: (error) => trouble(this.placed(error)) });
+    this.warn = scope.trouble(this.module, 'a custom filter has a bug');
     this.results = [...customSchema.results, ...results];
   }
 
@@ -67,8 +74,9 @@ class CustomInstance implements FilterInstance {
     const { request, namespace } = ctx;
     if (request === null) throw new Error(`there is no request in namespace ${namespace}`);
     try {
-      const result = this.own.handle(new OwnContext(ctx, request, this.placedHook));
-      return result instanceof Promise ? this.inTime(result) : this.checked(result);
+      const own = new OwnContext(ctx, request, this.placedHook);
+      const result = this.own.handle(own);
+      return result instanceof Promise ? this.inTime(result, own) : this.checked(result, own);
     } catch (error) {
       throw this.placed(error);
     }
@@ -78,22 +86,28 @@ class CustomInstance implements FilterInstance {
     return placed(error, this.module, this.file);
   }
 
-  /** Nobody else adds the name of the filter to what fails after its turn. */
+  /** Response hooks run after the filter's turn, so the pipeline does not add its name to their errors. */
   private readonly placedHook = (error: unknown): Error =>
     new Error(`filter ${this.scope.name}: ${this.placed(error).message}`, { cause: error });
 
+  /** Runs while a change is committed. An error here would crash the thread, and again with every later version. */
   dispose(): void {
     this.endReports();
-    this.own.dispose?.();
+    const report = (error: unknown): void => this.scope.trouble(this.module, '`dispose` failed')(this.placed(error));
+    try {
+      Promise.resolve(this.own.dispose?.()).catch(report);
+    } catch (error) {
+      report(error);
+    }
   }
 
-  private async inTime(promise: Promise<string | void>): Promise<string> {
+  private async inTime(promise: Promise<string | void>, own: OwnContext): Promise<string> {
     const { promise: late, reject } = Promise.withResolvers<never>();
     const cancel = this.scope.timer(this.timeoutMs, () =>
       reject(new Error(`\`handle\` has not finished within ${this.timeoutMs / 1000} s`)),
     );
     try {
-      return this.checked(await Promise.race([promise, late]));
+      return this.checked(await Promise.race([promise, late]), own);
     } catch (error) {
       throw this.placed(error);
     } finally {
@@ -101,9 +115,12 @@ class CustomInstance implements FilterInstance {
     }
   }
 
-  private checked(result: unknown): string {
+  private checked(result: unknown, own: OwnContext): string {
+    if (result === undefined && own.hasResponded) this.warn(forgottenReturn);
     if (result === undefined || result === '') return '';
     if (typeof result === 'string' && this.results.includes(result)) return result;
+    if (typeof result === 'object' && result !== null)
+      throw new Error('`handle` returned an object; to respond, write `return ctx.respond({ status, body })`');
     throw new Error(`\`handle\` returned ${JSON.stringify(result)}, which is not among \`results\``);
   }
 }
@@ -112,5 +129,6 @@ class CustomInstance implements FilterInstance {
 function placed(error: unknown, module: string, file: string): Error {
   const line = lineOf(error, file);
   const message = (error instanceof Error ? error.message : String(error)).replaceAll(file, module);
-  return new Error(`${module}${line === '' ? '' : `:${line}`}: ${message}`, { cause: error });
+  const parts = [line === '' ? module : `${module}:${line}`, importedPlaceOf(error, file), message];
+  return new Error(parts.filter((part) => part !== '').join(': '), { cause: error });
 }

@@ -2,7 +2,8 @@
 // its file, so imports and stack traces work as usual; what it imports from the same folder is loaded again with it.
 
 import { registerHooks } from 'node:module';
-import { pathToFileURL } from 'node:url';
+import path from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 
 /** What `easegress/filter` does when it runs: the rest of it is types. */
@@ -71,6 +72,16 @@ export function lineOf(error: unknown, file: string): string {
   const url = pathToFileURL(file).href;
   const at = stack.indexOf(`${url}${version}`);
   return at === -1 ? '' : (/^[\w-]*:(\d+)/.exec(stack.slice(at + url.length + version.length))?.[1] ?? '');
+}
+
+/** `lib.ts:7` if the error was thrown in a file that the module imports, relative to the module; `` otherwise. */
+export function importedPlaceOf(error: unknown, file: string): string {
+  const stack = error instanceof Error ? (error.stack ?? '') : '';
+  // The stack of a syntax error can start with a plain path.
+  const found = /^(\/.+):(\d+)\n/.exec(stack) ?? /(file:\/\/\/[^\s?]+)\?easegress=[\w-]*:(\d+)/.exec(stack);
+  const [, place = file, line = ''] = found ?? [];
+  const source = place.startsWith('file:') ? fileURLToPath(place) : place;
+  return source === file ? '' : `${path.relative(path.dirname(file), source)}:${line}`;
 }
 
 /** Whether it arose in any module. */

@@ -1,4 +1,4 @@
-// A request as filters of one's own see it (public-types.ts), over the one that all filters have.
+// The context that custom filters get (public-types.ts), as a view of the pipeline's own.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
@@ -10,10 +10,12 @@ import {
   wholeRequest,
   wholeResponse,
 } from '#proxy/pipeline/whole-body.ts';
+import { headerToken } from '../header-schema.ts';
 import type { Context, HeaderFields, Message, Request, Response } from './public-types.ts';
 
 export class OwnContext implements Context {
   readonly request: Request;
+  hasResponded = false;
   private readonly ctx: RequestContext;
   private readonly placed: (error: unknown) => Error;
 
@@ -42,11 +44,11 @@ export class OwnContext implements Context {
   }
 
   respond({ status = 200, headers = {}, body = '' }: Parameters<Context['respond']>[0]): 'responded' {
-    if (!Number.isInteger(status) || status < 200 || status > 599)
-      throw new RangeError(`\`status\` must be an integer from 200 to 599, not ${String(status)}`);
+    checkStatus(status);
     const list = new HeaderList();
     for (const [name, value] of Object.entries(headers)) list.append(name, bytesOf(value));
     answerWith(this.ctx, status, bufferOf(body), list);
+    this.hasResponded = true;
     return 'responded';
   }
 
@@ -104,6 +106,8 @@ class OwnRequest extends OwnMessage<PipelineRequest> implements Request {
   }
 
   set method(method: string) {
+    if (!headerToken.test(method))
+      throw new TypeError(`\`method\` must be a word such as GET, not ${JSON.stringify(method)}`);
     this.message.method = method;
   }
 
@@ -140,6 +144,7 @@ class OwnResponse extends OwnMessage<PipelineResponse> implements Response {
   }
 
   set status(status: number) {
+    if (status !== this.message.status) checkStatus(status);
     this.message.status = status;
     this.message.reason = '';
   }
@@ -186,11 +191,17 @@ class OwnFields implements HeaderFields {
   }
 }
 
+function checkStatus(status: number): void {
+  if (!Number.isInteger(status) || status < 200 || status > 599)
+    throw new RangeError(`\`status\` must be an integer from 200 to 599, not ${String(status)}`);
+}
+
 const notAscii = /[\u0080-\uffff]/;
 
-/** Header lists have one character for each byte. */
-function bytesOf(value: string): string {
-  return notAscii.test(value) ? Buffer.from(value).toString('latin1') : value;
+/** Header lists have one character for each byte. JavaScript callers also pass numbers. */
+function bytesOf(value: string | number): string {
+  const text = String(value);
+  return notAscii.test(text) ? Buffer.from(text).toString('latin1') : text;
 }
 
 function textOf(value: string): string {
@@ -198,5 +209,7 @@ function textOf(value: string): string {
 }
 
 function bufferOf(body: string | Uint8Array): Buffer {
-  return typeof body === 'string' ? Buffer.from(body) : Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  if (typeof body === 'string') return Buffer.from(body);
+  if (ArrayBuffer.isView(body)) return Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  throw new TypeError('a body must be a string or a Uint8Array; for JSON, use JSON.stringify()');
 }

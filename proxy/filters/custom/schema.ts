@@ -1,4 +1,4 @@
-// Fields of the Custom filter, which runs a module that people have written.
+// Fields of the Custom filter, which runs a user's module.
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
@@ -37,7 +37,7 @@ export const customSchema = defineFilterSchema({
   results: ['responded'],
   answers: ['responded'],
   runsModule: true,
-  status: 'beta',
+  status: 'stable',
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
