@@ -170,6 +170,28 @@ describe('FileServer', () => {
       expect([answer.status, answer.text]).toEqual([status, text]);
     });
 
+    it('gives the page of a single-page application to browsers that navigate, not in place of a script', async () => {
+      const ask = server({ tryFiles: ['{path}', '/index.html'] });
+      const navigation = { Accept: 'text/html,*/*;q=0.8' };
+      expect((await ask('/files/old.js', navigation)).text).toBe('<h1>Home</h1>');
+      for (const target of ['/files/old.js', '/old.css?v=2', '/OLD.WOFF2']) {
+        const { status, headers } = await ask(target, { Accept: '*/*' });
+        expect([status, headers.get('vary')]).toEqual([404, 'Accept']);
+      }
+      for (const target of ['/app.js', '/users/ada.lovelace']) expect((await ask(target)).status).toBe(200);
+      expect((await server({ tryFiles: ['{path}', '/app.js'] })('/old.js')).status).toBe(200);
+    });
+
+    it('makes browsers revalidate that page, unless `cache` says otherwise', async () => {
+      const tryFiles = ['{path}', '/index.html'];
+      const policyOf = async (spec: Spec, target: string) => (await server(spec)(target)).headers.get('cache-control');
+      for (const target of ['/', '/users/5']) expect(await policyOf({ tryFiles }, target)).toBe('no-cache');
+      expect(await policyOf({ tryFiles }, '/app.js')).toBeUndefined();
+      expect(await policyOf({}, '/')).toBeUndefined();
+      const cache = { cacheFileExtensionFilters: [{ pattern: ['*.html'] }] };
+      expect(await policyOf({ tryFiles, cache }, '/')).toBe('public, max-age=3600');
+    });
+
     it('answers as stated if none exists', async () => {
       const answer = await server({ tryFiles: ['{path}', '=410 It is gone.'] })('/missing');
       expect([answer.status, answer.text, answer.result]).toEqual([410, 'It is gone.', 'clientError']);
@@ -319,7 +341,11 @@ describe('FileServer', () => {
 
   it('follows a root that is a link, and says so if there is none', async () => {
     expect((await server({ root: path.join(folder, 'current') })('/digits.txt')).text).toBe(digits);
-    const answer = await server({ root: path.join(folder, 'none') })('/digits.txt');
+    const kit = new TestKit(fileServer);
+    const warnings: string[] = [];
+    kit.warn = (fields) => warnings.push(String(fields['reason']));
+    const answer = await server({ root: path.join(folder, 'none') }, kit)('/digits.txt');
+    expect(warnings).toEqual([expect.stringContaining('none cannot be read (ENOENT)')]);
     expect([answer.status, answer.result]).toEqual([500, 'serverError']);
     expect(answer.reason).toContain(`the folder ${path.join(folder, 'none')} cannot be read (ENOENT)`);
   });

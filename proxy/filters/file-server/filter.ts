@@ -38,12 +38,14 @@ class FileServer implements FilterInstance {
   private readonly compresses: boolean;
   private readonly scope: FilterScope;
   private readonly wrongMethod: ProxyError;
+  private readonly trouble: (error: unknown) => void;
 
   constructor(site: Site, compresses: boolean, scope: FilterScope) {
     this.site = site;
     this.compresses = compresses;
     this.scope = scope;
     this.wrongMethod = rejection(scope, 405, 'files can only be read with GET and HEAD');
+    this.trouble = scope.trouble('root', 'cannot read the files to serve');
   }
 
   handle(ctx: RequestContext): HandleResult {
@@ -57,10 +59,11 @@ class FileServer implements FilterInstance {
     const accepted = site.precompressed.length === 0 ? [] : acceptedCodings(request.headers, site.precompressed);
     const question = request.target.indexOf('?');
     const target = question === -1 ? request.target : request.target.slice(0, question);
-    const key = accepted.reduce((text, { name }) => `${name} ${text}`, target);
+    const skipsAppPage = site.skipsAppPage(target, request.headers);
+    const key = accepted.reduce((text, { name }) => `${name} ${text}`, skipsAppPage ? `asset ${target}` : target);
     const file = site.memory.recall(key);
     if (file !== null) return this.serve(ctx, request, { file, data: file.data, handle: null });
-    return site.find(key, target, accepted).then(
+    return site.find({ key, target, accepted, skipsAppPage }).then(
       (found) => {
         if (!('data' in found) || found.data === null) site.memory.lose(key);
         return 'file' in found ? this.serve(ctx, request, found) : this.refuse(ctx, found);
@@ -126,12 +129,14 @@ class FileServer implements FilterInstance {
     else addVary(response.headers, 'Accept-Encoding');
   }
 
-  private refuse(ctx: RequestContext, { status, message, reason, location }: Refusal): string {
+  private refuse(ctx: RequestContext, { status, message, reason, location, vary }: Refusal): string {
     if (location !== undefined) {
       answerWith(ctx, status, '', HeaderList.of(['Location', location + rawQueryOf(ctx.request?.target ?? '')]));
       return '';
     }
-    answerWith(ctx, status, message, HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']));
+    const headers = HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']);
+    if (vary !== undefined) addVary(headers, vary);
+    answerWith(ctx, status, message, headers);
     if (status >= 400) ctx.fail(rejection(this.scope, status, reason));
     return status < 400 ? '' : status < 500 ? 'clientError' : 'serverError';
   }
@@ -141,6 +146,7 @@ class FileServer implements FilterInstance {
     const { name } = this.scope;
     if (!(error instanceof RootError) && !(error instanceof Error && 'syscall' in error)) throw error;
     const reason = error instanceof RootError ? error.message : `the file cannot be read (${codeOf(error)})`;
+    this.trouble(new Error(reason, { cause: error }));
     answerWith(ctx, 500);
     ctx.fail(new ProxyError('FilterFailed', `filter ${name}: ${reason}`, { cause: error }));
     return error instanceof RootError ? 'serverError' : 'internalError';

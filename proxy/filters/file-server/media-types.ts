@@ -79,6 +79,11 @@ export function mediaTypeOf(name: string): string {
   return type ?? 'application/octet-stream';
 }
 
+/** Whether the path names a file that pages load: a script, style sheet, source map, font or image. */
+export function isAsset(path: string): boolean {
+  return /\.(?:[cm]?js|css|map|wasm|woff2?|[ot]tf|svg|png|jpe?g|gif|webp|avif|ico)$/i.test(path);
+}
+
 /** Images, videos and archives are compressed already. */
 export function isCompressible(type: string): boolean {
   return /^text\/|[+/](?:json|xml|wasm)\b|^font\/[ot]tf|^image\/(?:bmp|x-icon)/.test(type);

@@ -62,7 +62,7 @@ export const fileServerSchema = defineFilterSchema({
         ],
   spec: z.strictObject({
     root: requiredText(
-      'Folder with the files, on the machine or in the container of the proxy. In a cluster it must be below a folder in `--file-roots`.',
+      'Folder with the files, on the machine or in the container of the proxy. A relative path starts in its working directory. In a cluster it must be below a folder in `--file-roots`.',
       4096,
     ),
     index: list(

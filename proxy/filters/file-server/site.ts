@@ -10,7 +10,7 @@ import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { beginEffort, compile, type Regexp } from '#proxy/primitives/regexp.ts';
 import { compileGlob, type Glob } from '../glob.ts';
 import { FileMemory, type FileVersion, type KeptFile } from './file-memory.ts';
-import { mediaTypeOf } from './media-types.ts';
+import { isAsset, mediaTypeOf } from './media-types.ts';
 import { openFile, type NoFile, type OpenFile, type RootFolder } from './root-folder.ts';
 import { codings, type FileServerSpec, responseOf, rewriteOf, wordsOf } from './schema.ts';
 
@@ -28,6 +28,17 @@ export interface Refusal {
   /** For the access log. */
   readonly reason: string;
   readonly location?: string;
+  /** Request header that the refusal depends on. */
+  readonly vary?: string;
+}
+
+export interface Lookup {
+  /** Identifies all other fields; memory.recall() finds the result by it. */
+  readonly key: string;
+  readonly target: string;
+  readonly accepted: readonly Coding[];
+  /** See Site.skipsAppPage(). */
+  readonly skipsAppPage: boolean;
 }
 
 interface Coding {
@@ -46,6 +57,8 @@ export class Site {
   private readonly root: RootFolder;
   private readonly spec: FileServerSpec;
   private readonly tries: readonly string[];
+  /** The entry of `tryFiles` that is the page of a single-page application. */
+  private readonly appPage: string | undefined;
   private readonly lastly: Refusal;
   private readonly rewrite: { readonly match: Regexp; readonly replacement: string } | null;
   private readonly hiddenNames: readonly Glob[];
@@ -67,6 +80,7 @@ export class Site {
     );
     this.precompressed = wordsOf(spec.precompressed).map((name) => codings[name] as Coding);
     this.tries = tryFiles.filter((entry) => !entry.startsWith('='));
+    this.appPage = this.tries.find((entry, at) => at > 0 && !entry.includes('{path}') && isPage(entry));
     const stated = tryFiles.map(responseOf).find((response) => response !== null);
     this.lastly = stated === undefined ? notFound : { ...stated, reason: 'none of `tryFiles` exists' };
     const { match, replacement } = rewriteOf(rewrite);
@@ -81,15 +95,22 @@ export class Site {
     }));
   }
 
-  /** `key` names the target and the codings that the client takes; memory.recall() finds the result by it. */
-  async find(key: string, target: string, accepted: readonly Coding[]): Promise<Served | Refusal> {
+  /**
+   * Open pages still ask for the scripts of the previous release. They must get 404 and not HTML, which browsers cannot
+   * run and CDNs would cache. A route of the application may also end in `.js`, but browsers accept HTML for those.
+   */
+  skipsAppPage(target: string, headers: HeaderList): boolean {
+    return this.appPage !== undefined && isAsset(target) && headers.get('accept')?.includes('text/html') !== true;
+  }
+
+  async find({ key, target, accepted, skipsAppPage }: Lookup): Promise<Served | Refusal> {
     const asked = decodedPathOf(target);
     if (!isPlain(asked)) return unsafe;
     const root = await this.root.locate();
     const path = this.rewritten(asked);
-    const tries = this.tries.length === 0 ? [path] : this.tries.map((entry) => entry.replaceAll('{path}', () => path));
-    for (const entry of tries) {
-      const below = `/${entry}`.replace(/\/{2,}/g, '/');
+    for (const entry of this.tries.length === 0 ? ['{path}'] : this.tries) {
+      if (skipsAppPage && entry === this.appPage) return missingAsset;
+      const below = `/${entry.replaceAll('{path}', () => path)}`.replace(/\/{2,}/g, '/');
       if (!isPlain(below)) return unsafe;
       const names = below.endsWith('/') ? this.spec.index.map((name) => below + name) : [below];
       for (const name of names) {
@@ -177,6 +198,8 @@ export class Site {
       globs.some(([glob, whole]) => glob(whole ? file.place : name.slice(name.lastIndexOf('/') + 1))),
     );
     if (maxAge !== undefined) headers.appendValid('Cache-Control', `public, max-age=${maxAge.seconds}`);
+    // Browsers would otherwise guess a lifetime, and keep a page whose scripts the next release deletes.
+    else if (this.appPage !== undefined && isPage(name)) headers.appendValid('Cache-Control', 'no-cache');
     if (coding !== null) headers.appendValid('Content-Encoding', coding.name);
     if (this.precompressed.length > 0) headers.appendValid('Vary', 'Accept-Encoding');
     return headers;
@@ -198,6 +221,7 @@ interface Described {
 }
 
 const notFound: Refusal = { status: 404, message: 'file not found', reason: 'there is no such file' };
+const missingAsset: Refusal = { ...notFound, vary: 'Accept' };
 const hidden: Refusal = { status: 403, message: 'access denied', reason: 'the file is hidden' };
 const unsafe: Refusal = {
   status: 400,
@@ -218,7 +242,11 @@ function isPlain(path: string): boolean {
   return !path.includes('\0') && !path.includes('//') && !/(?:^|\/)\.\.?(?:\/|$)/.test(path);
 }
 
-/** As a relative URL it is right whatever the route has done to the path. */
+function isPage(name: string): boolean {
+  return mediaTypeOf(name).startsWith('text/html');
+}
+
+/** The location is relative, so it is also right if the route has rewritten the path. */
 function folderAt(path: string): Refusal {
   const name = encodeURIComponent(path.slice(path.lastIndexOf('/') + 1).toWellFormed());
   return { status: 301, message: '', reason: 'the path is a folder', location: `./${name}/` };
