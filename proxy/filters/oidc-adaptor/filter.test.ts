@@ -46,6 +46,35 @@ describe('a person without a session', () => {
     expect(statusOf(await get('/orders'))).toEqual(passed);
   });
 
+  it('logs in with a client secret from a file that ends with a line break', async () => {
+    const browser = await open({ ...specFor(login), clientSecret: `${login.shop.client_secret}\r\n` });
+    await browser.logIn();
+    expect(statusOf(await browser.get('/'))).toEqual(passed);
+  });
+
+  it('gets the page of each tab when the browser restores eight of them', async () => {
+    const browser = await open();
+    await browser.ask('/');
+    const tabs = Array.from({ length: 8 }, (_, tab) => `${site}/tab/${tab}`);
+    const pages = [];
+    for (const tab of tabs) pages.push(locationOf(await browser.get(tab)));
+    const reached = [];
+    for (const page of pages) reached.push(locationOf(await browser.get(await login.logIn(page))));
+    expect(reached).toEqual(tabs);
+  });
+
+  it('starts again if the login cookie is gone, but only once', async () => {
+    const browser = await open();
+    const comeBack = async (start: FilterRun, keepsCookies: boolean): Promise<FilterRun> => {
+      if (!keepsCookies) browser.cookies.clear();
+      return browser.get(await login.logIn(locationOf(start)));
+    };
+    const again = await comeBack(await browser.ask('/orders'), false);
+    expect(statusOf(await comeBack(again, false))).toEqual(['oidcFiltered', 403]);
+    expect(locationOf(await comeBack(await comeBack(await browser.ask('/orders'), false), true))).toBe(`${site}/`);
+    expect(statusOf(await browser.get('/'))).toEqual(passed);
+  });
+
   it('logs in at a provider that signs with the client secret', async () => {
     await using other = await LoginServer.start();
     await other.exchangeKey('unused', 'HS256');
@@ -147,7 +176,11 @@ describe('an answer of the provider', () => {
   it('counts once, in the browser that began the login', async () => {
     const browser = await open();
     const answer = await login.logIn(locationOf(await browser.ask('/orders')));
-    expect(statusOf(await (await open()).get(answer))).toEqual(['oidcFiltered', 403]);
+    const other = await open();
+    await other.ask('/');
+    other.cookies.clear();
+    expect(locationOf(await other.get(answer))).toContain(`${login.issuer}/auth`);
+    expect(statusOf(await other.get('/'))).toEqual(['oidcFiltered', 302]);
 
     const before = new Map(browser.cookies);
     expect(statusOf(await browser.get(answer))).toEqual(['oidcFiltered', 302]);
@@ -178,6 +211,14 @@ describe('an answer of the provider', () => {
 describe('a provider that is of no use', () => {
   it.each<[string, () => void, string]>([
     ['an error', () => login.answerWith(500, ''), 'responds with 500'],
+    [
+      'the document of all tenants of Entra ID',
+      () => {
+        const urls = { authorization_endpoint: `${login.issuer}/auth`, token_endpoint: `${login.issuer}/token` };
+        login.answerWith(200, JSON.stringify({ issuer: `${login.issuer}/{tenantid}/v2.0`, ...urls }));
+      },
+      'write the ID of your tenant',
+    ],
     ['nonsense', () => login.answerWith(200, '<html>'), 'not JSON'],
     ['half of what is needed', () => login.answerWith(200, `{"issuer":"${login.issuer}"}`), '`authorization_endpoint`'],
   ])('lets nobody in while it answers with %s, and the log says so once', async (_, fail, reason) => {

@@ -12,10 +12,12 @@ import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { LoginRefused, openProvider } from './provider.ts';
 import { Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
-import { type Login, type Session, SessionCookies, setCookies } from './session-cookies.ts';
+import { type Login, newState, type Session, SessionCookies, setCookies } from './session-cookies.ts';
 
 /** Characters of what the login cookie can hold. */
 const longestTarget = 1024;
+/** The `state` of a first attempt. A second one has a suffix, so that a browser without cookies does not loop. */
+const firstAttempt = /^[\w-]{43}$/;
 
 export const oidcAdaptor = defineFilter({
   schema: oidcAdaptorSchema,
@@ -28,11 +30,21 @@ export const oidcAdaptor = defineFilter({
     const redirectOf = (ctx: RequestContext): string =>
       fixedOrigin === null ? (URL.parse(spec.redirectURI, originOf(ctx))?.href ?? '') : spec.redirectURI;
     const secret = scope.value(spec.clientSecret);
-    const { cookieName: name, sessionDuration: _, clientSecret: __, logoutPath, ...trusted } = spec;
+    const {
+      cookieName: name,
+      sessionDuration: _,
+      clientSecret: __,
+      logoutPath,
+      postLogoutRedirectURI,
+      ...trusted
+    } = spec;
     const owner = canonicalJson(['OIDCAdaptor', scope.id, trusted]);
     const cookies = new SessionCookies({ name, secret, owner, loginPath: redirect.pathname });
+    const afterLogout = postLogoutRedirectURI === undefined ? null : new URL(postLogoutRedirectURI).href;
     const trouble = scope.trouble(spec.discovery ?? spec.tokenEndpoint ?? '');
-    const provider = await openProvider(spec, secret, scope);
+    // Files, and Secrets made from them, usually end with a line break.
+    const provider = await openProvider(spec, secret.replace(/\r?\n$/, ''), scope);
+    const logins = scope.shared('logins', 1);
     const refreshes = new Refreshes(async (former) => {
       try {
         const session = await provider.refresh(former);
@@ -73,16 +85,17 @@ export const oidcAdaptor = defineFilter({
       return 'oidcFiltered';
     }
 
-    function logIn(ctx: RequestContext, request: PipelineRequest): string {
+    function logIn(ctx: RequestContext, request: PipelineRequest, isRetry = false): string {
       if (!isNavigation(request)) return refuse(ctx, noPage);
-      const [state, nonce, verifier] = [randomText(), randomText(), randomText()];
+      const state = newState(Atomics.add(logins, 0, 1)) + (isRetry ? '-2' : '');
+      const [nonce, verifier] = [randomText(), randomText()];
       const page = provider.loginPage(
         { state, nonce, verifier },
         sha256(verifier).toString('base64url'),
         redirectOf(ctx),
       );
       if (page === null) return refuse(ctx, unavailable);
-      return send(ctx, page, [cookies.begin({ state, nonce, verifier, target: targetOf(request) })]);
+      return send(ctx, page, [cookies.begin({ state, nonce, verifier, target: isRetry ? '/' : targetOf(request) })]);
     }
 
     async function comeBack(ctx: RequestContext, query: string, login: Login): Promise<string> {
@@ -99,7 +112,7 @@ export const oidcAdaptor = defineFilter({
     }
 
     function logOut(ctx: RequestContext, session: Session | null): string {
-      const page = provider.logoutPage(session?.idToken ?? '');
+      const page = provider.logoutPage(session?.idToken ?? '') ?? afterLogout;
       if (page !== null) return send(ctx, page, cookies.clear());
       // A redirect to the site would log the user in again.
       const headers = HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']);
@@ -146,9 +159,15 @@ export const oidcAdaptor = defineFilter({
 
         const state = answer.get('state') ?? '';
         const login = cookies.login(request.headers, state);
-        // The user reloaded the page, or logged in elsewhere meanwhile.
-        if (login === null) return session === null ? refuse(ctx, unknown) : send(ctx, `${originOf(ctx)}/`, []);
         const error = answer.get('error');
+        if (login === null) {
+          // The user reloaded the page, or logged in elsewhere meanwhile.
+          if (session !== null) return send(ctx, `${originOf(ctx)}/`, []);
+          if (error !== null || !firstAttempt.test(state)) return refuse(ctx, unknown);
+          // The login page was open for too long, or comes from a bookmark. Its code is never used.
+          ctx.addTag('the login cookie is missing or expired; starting a new login');
+          return logIn(ctx, request, true);
+        }
         if (error === null) return comeBack(ctx, rawQueryOf(request.target), login);
         return refuse(ctx, rejection(scope, 403, `the provider refused the login: ${error.slice(0, 100)}`));
       },

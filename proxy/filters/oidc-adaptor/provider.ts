@@ -136,7 +136,11 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     },
     logoutPage(idToken) {
       if (metadata.value?.end_session_endpoint === undefined) return null;
-      return client.buildEndSessionUrl(required(), idToken === '' ? {} : { id_token_hint: idToken }).href;
+      const { postLogoutRedirectURI: next } = spec;
+      return client.buildEndSessionUrl(required(), {
+        ...(idToken === '' ? {} : { id_token_hint: idToken }),
+        ...(next === undefined ? {} : { post_logout_redirect_uri: next }),
+      }).href;
     },
     session: (query, login, redirectURI) => limited(() => exchange(query, login, redirectURI)),
     refresh: (session) => limited(() => refresh(session)),
@@ -186,6 +190,12 @@ function readMetadata(text: string): Metadata {
   for (const name of ['issuer', 'authorization_endpoint', 'token_endpoint']) {
     const url = (metadata as Readonly<Record<string, unknown>> | null)?.[name];
     if (typeof url !== 'string' || !URL.canParse(url)) throw new Error(`the response has no URL as \`${name}\``);
+  }
+  // No token has this issuer. Accepting every tenant would let in anyone with a Microsoft account.
+  if ((metadata as Metadata).issuer.includes('{tenantid}')) {
+    throw new Error(
+      'the document is for all tenants of Entra ID; in `discovery`, write the ID of your tenant instead of `common` or `organizations`',
+    );
   }
   return metadata as Metadata;
 }

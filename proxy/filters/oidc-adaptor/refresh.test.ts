@@ -102,3 +102,25 @@ describe('authorizationParams', () => {
     });
   });
 });
+
+describe('postLogoutRedirectURI', () => {
+  const logout = { logoutPath: '/logout', postLogoutRedirectURI: 'https://www.shop.test/bye?a=b' };
+
+  it('is passed to the provider, and can be added without ending sessions', async () => {
+    const { cookies } = await loggedIn();
+    const browser = await LoginBrowser.open(login, { ...specFor(login), ...logout });
+    await browser.ask('/');
+    for (const [name, value] of cookies) browser.cookies.set(name, value);
+    const { searchParams } = new URL(locationOf(await browser.get('/logout')));
+    expect(searchParams.get('post_logout_redirect_uri')).toBe(logout.postLogoutRedirectURI);
+    expect(searchParams.has('id_token_hint')).toBe(true);
+  });
+
+  it('is the next page if the provider has no logout page', async () => {
+    const { discovery: _, ...client } = specFor(login);
+    const [authorizationEndpoint, tokenEndpoint, userinfoEndpoint] = Array<string>(3).fill(login.issuer);
+    const urls = { authorizationEndpoint, tokenEndpoint, userinfoEndpoint };
+    const browser = await LoginBrowser.open(login, { ...client, ...urls, ...logout });
+    expect(locationOf(await browser.get('/logout'))).toBe(logout.postLogoutRedirectURI);
+  });
+});

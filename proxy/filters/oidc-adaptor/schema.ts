@@ -45,6 +45,9 @@ const spec = z.strictObject({
   logoutPath: requiredText('Path that ends the session. It must lead to this filter.', 1024)
     .refine((path) => /^\/[^\s?#]*$/.test(path), { error: 'a path such as `/logout`' })
     .optional(),
+  postLogoutRedirectURI: requiredText('URL that users get after the logout. Register it with the provider.', 2048)
+    .refine(isServerUrl, { error: 'a URL such as `https://www.example/bye`' })
+    .optional(),
 });
 
 export type OidcSpec = z.infer<typeof spec>;

@@ -1,6 +1,7 @@
 // Sessions are stored encrypted in the browser. A cookie holds 4 KB and tokens are often longer, so a session may span
 // several. During login, a separate ten-minute cookie holds the values that the provider's response must match.
 
+import { randomBytes } from 'node:crypto';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
 import { cookieOf } from '#proxy/exchange/cookies.ts';
@@ -137,6 +138,14 @@ export class SessionCookies {
       if (rest.length > 0) headers.append('Cookie', rest.join(';').trimStart());
     }
   }
+}
+
+/**
+ * A random `state`, whose first character selects the login cookie. Consecutive turns use different cookies, so that the
+ * tabs of a browser do not overwrite each other's.
+ */
+export function newState(turn: number): string {
+  return String.fromCodePoint(0x61 + ((turn >>> 0) % loginSlots)) + randomBytes(32).toString('base64url').slice(1);
 }
 
 function endOf({ until, refresh }: Session): number {
