@@ -172,7 +172,7 @@ spec:
                 root:
                   type: string
                   maxLength: 4096
-                  description: Folder with the files, on the machine or in the container of the proxy. In a cluster it must be below a folder in `--file-roots`.
+                  description: Folder with the files, on the machine or in the container of the proxy. A relative path starts in its working directory. In a cluster it must be below a folder in `--file-roots`.
                 index:
                   maxItems: 16
                   type: array
@@ -672,6 +672,10 @@ spec:
                       type: object
                       description: Takes the key from the request.
                       x-kubernetes-preserve-unknown-fields: true
+                partitioner:
+                  type: string
+                  description: With `java`, a key selects the same partition as in the Java client of Kafka.
+                  maxLength: 1024
                 sync:
                   type: boolean
                   description: 'Responds when a broker has the message: 200, or 500 if that fails.'
@@ -808,6 +812,10 @@ spec:
                   type: string
                   maxLength: 1024
                   description: Path that ends the session. It must lead to this filter.
+                postLogoutRedirectURI:
+                  type: string
+                  maxLength: 2048
+                  description: URL that users get after the logout. Register it with the provider.
                 defaultStatus:
                   type: integer
                   description: Status code of a refusal.

@@ -202,7 +202,10 @@ class ThreadPlane implements ServingPlane {
   }
 
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
+    const end = performance.now() + graceMs + deadlineMs;
     const cut = await this.ports.drain(graceMs, deadlineMs);
+    if (!(await this.pipelines.flush(Math.max(0, end - performance.now()))))
+      this.kit.log.warn({ deadlineMs }, 'the deadline has passed; messages that filters had queued are lost');
     this.upstreams.dispose();
     return cut;
   }

@@ -45,6 +45,18 @@ export class Pipelines {
     }
   }
 
+  /** Waits until filters have finished what requests left behind, such as queued messages. False if `ms` was too short. */
+  async flush(ms: number): Promise<boolean> {
+    const filters = [...this.slots.values()].flatMap(({ current }) => current?.filters ?? []);
+    const flushes = filters.flatMap(({ instance }) => instance.flush?.() ?? []);
+    if (flushes.length === 0) return true;
+    const { promise: late, resolve } = Promise.withResolvers<boolean>();
+    const cancel = this.kit.timer(ms, () => resolve(false));
+    const isDone = await Promise.race([Promise.allSettled(flushes).then(() => true), late]);
+    cancel();
+    return isDone;
+  }
+
   remove(name: string): void {
     const slot = this.slots.find(name);
     if (slot === null || slot.current === null) return;

@@ -185,6 +185,8 @@ export interface FilterInstance extends HasStates {
   handle(ctx: RequestContext): HandleResult;
   /** Takes over state of the instance that had this name and kind in the version before. */
   inherit?(previous: FilterInstance): void;
+  /** Finishes work that outlives its request. Shutdown waits for it after the last request, up to the deadline. */
+  flush?(): Promise<void>;
   dispose?(): void;
   /** Takes CONNECT requests, which pipelines without such a filter never get. */
   readonly connects?: true;

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { GatewayProcess } from '#test/support/gateway-process.ts';
 import { installKafka, type KafkaServer, startKafka } from '#test/support/kafka-server.ts';
+import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { runCommand, type SampleResponse } from '#test/support/sample-requests.ts';
 import { startStandInServices } from '#test/support/stand-in-services.ts';
@@ -47,5 +49,24 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
     expect([ordered.status, ordered.body]).toEqual([202, 'Thank you for your order.']);
     expect((await broker.read('orders', 1)).map(({ value }) => value.toString())).toEqual(['{"tea": 2}']);
     expect((await ask(site, '', `-H 'Sec-Fetch-Mode: cors' -d '{"tea": 3}'`)).status).toBe(401);
+  }, 60_000);
+
+  it('gets an order that the gateway accepted just before it shut down', async () => {
+    const port = await reservePort();
+    const filters = [
+      { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'last' } },
+      { name: 'accepted', kind: 'Mock', rules: [{ match: {}, code: 202 }] },
+    ];
+    const web = manifest(server('web', port, [route('/orders', 'last')]), pipeline('last', filters));
+    await using gateway = await GatewayProcess.start({ 'web.yaml': web });
+    const url = `http://127.0.0.1:${port}/`;
+    await expect.poll(async () => (await fetch(url)).status).toBe(404);
+    broker.pause();
+    const { status } = await fetch(`${url}orders`, { method: 'POST', body: 'order' });
+    // Long enough for a gateway that does not wait to exit.
+    setTimeout(() => broker.resume(), 1000);
+    await gateway.shutDown();
+    expect(status).toBe(202);
+    expect((await broker.read('last', 1)).map(({ value }) => value.toString())).toEqual(['order']);
   }, 60_000);
 });

@@ -36,6 +36,13 @@ export class GatewayProcess implements AsyncDisposable {
     return gateway;
   }
 
+  /** Sends SIGTERM and waits for the exit. */
+  async shutDown(): Promise<void> {
+    const exited = once(this.child, 'exit');
+    this.child.kill('SIGTERM');
+    await exited;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     const { child } = this;
     if (child.exitCode === null && child.signalCode === null) {

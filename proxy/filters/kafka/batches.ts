@@ -47,6 +47,7 @@ export class Batches implements Disposable {
   private readonly kit: BatchKit;
   private readonly topics = new Map<string, Topic>();
   private held = 0;
+  private empty: PromiseWithResolvers<void> | null = null;
 
   constructor(kit: BatchKit) {
     this.kit = kit;
@@ -67,6 +68,11 @@ export class Batches implements Disposable {
     if (topic.bytes >= largestBatch) this.flush(topic);
     else this.flushSoon(topic);
     return true;
+  }
+
+  /** Resolves when every message has been sent or given up. */
+  emptied(): Promise<void> {
+    return this.held === 0 ? Promise.resolve() : (this.empty ??= Promise.withResolvers()).promise;
   }
 
   /** Sends what waits without waiting for more. */
@@ -114,5 +120,8 @@ export class Batches implements Disposable {
     }
     if (topic.waiting.length > 0) this.flushSoon(topic);
     else if (topic.sending === 0) this.topics.delete(topic.name);
+    if (this.held > 0) return;
+    this.empty?.resolve();
+    this.empty = null;
   }
 }

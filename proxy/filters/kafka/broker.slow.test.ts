@@ -63,6 +63,25 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     expect(await broker.read('many', count)).toHaveLength(count);
   }, 60_000);
 
+  it('gets keys in the partitions that the Java client selects, with `partitioner: java`', async () => {
+    // Utils.murmur2 of these keys, as in the tests of Apache Kafka.
+    const hashes = { '21': -973_932_308, foobar: -790_332_482, abc: 479_470_107 };
+    const key = { dynamic: { header: 'X-Key' } };
+    for (const [topic, more, toPositive] of [
+      ['java', { partitioner: 'java' }, (hash: number) => hash & 0x7f_ff_ff_ff],
+      ['unsigned', {}, (hash: number) => hash >>> 0],
+    ] as const) {
+      const spec = { backend: [broker.address], topic: { default: topic }, key, sync: true, ...more };
+      const bench = await FilterBench.prepared(kafka, spec, kit);
+      const runs = Object.keys(hashes).map((name) => send(bench, name, ['X-Key', name]));
+      await expect.poll(() => runs.map(({ response }) => response?.status)).toEqual([200, 200, 200]);
+      const partitions = (await broker.read(topic, 3)).map(({ value, partition }) => [value.toString(), partition]);
+      expect(Object.fromEntries(partitions)).toEqual(
+        Object.fromEntries(Object.entries(hashes).map(([name, hash]) => [name, toPositive(hash) % 3])),
+      );
+    }
+  }, 60_000);
+
   it('that takes no message of that size does not keep the others out', async () => {
     const bench = await FilterBench.prepared(
       kafka,

@@ -19,7 +19,7 @@ export const kafka = defineFilter({
     const topicOf = choice(spec.topic);
     const keyOf = choice(spec.key ?? {});
     const trouble = scope.trouble(`kafka://${spec.backend.join(',')}`);
-    const sender = await openSender(spec.backend, scope, securityOf(spec, scope));
+    const sender = await openSender(spec.backend, scope, { ...securityOf(spec, scope), partitioner: spec.partitioner });
     const batches = new Batches({
       send: (topic, messages) => sender.send(topic, messages),
       timer: (ms, fn) => scope.timer(ms, fn),
@@ -75,6 +75,7 @@ export const kafka = defineFilter({
           return 'sendErr';
         });
       },
+      flush: () => batches.emptied(),
       dispose() {
         batches[Symbol.dispose]();
         // Leaves time to send the last messages.

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import type { Connection, Producer } from '@platformatic/kafka';
+import type { Connection, MessageToProduce, Producer } from '@platformatic/kafka';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Message } from './batches.ts';
 import type { Security } from './security.ts';
@@ -16,10 +16,14 @@ export interface Sender extends Disposable {
   send(topic: string, messages: readonly Message[]): Promise<void>;
 }
 
+export interface SenderOptions extends Security {
+  readonly partitioner?: 'java' | undefined;
+}
+
 export async function openSender(
   brokers: readonly string[],
   scope: FilterScope,
-  { tls, sasl }: Security = {},
+  { tls, sasl, partitioner }: SenderOptions = {},
 ): Promise<Sender> {
   const { outbound } = scope;
   const targetOf = async (host: string, port: number): Promise<string> => {
@@ -51,6 +55,12 @@ export async function openSender(
     );
     return producer;
   };
+  const recordOf = (topic: string, { key, value }: Message): MessageToProduce<Buffer, Buffer, Buffer, Buffer> => {
+    if (key === undefined) return { topic, value };
+    const record = { topic, key, value };
+    // Not as the producer's partitioner, which would send all messages without a key to partition 0.
+    return partitioner === 'java' ? { ...record, partition: library.compatibilityPartitioner(record, key) } : record;
+  };
   let producer = open();
   const close = (closing: Producer): void => void closing.close(true).catch(() => undefined);
 
@@ -65,9 +75,7 @@ export async function openSender(
         reject(new Error(`no response within ${longestSendMs / 1000} s${fault === '' ? '' : `: ${fault}`}`));
       });
       try {
-        const sent = used.send({
-          messages: messages.map(({ key, value }) => (key === undefined ? { topic, value } : { topic, key, value })),
-        });
+        const sent = used.send({ messages: messages.map((message) => recordOf(topic, message)) });
         await Promise.race([sent, late]);
       } catch (error) {
         throw new Error(reasonOf(error), { cause: error });

@@ -11,6 +11,10 @@ const spec = z.strictObject({
   backend: kafkaBackend,
   topic: kafkaChoice('topic'),
   key: kafkaChoice('key').optional(),
+  partitioner: z
+    .enum(['java'])
+    .meta({ description: 'With `java`, a key selects the same partition as in the Java client of Kafka.' })
+    .optional(),
   sync: flag('Responds when a broker has the message: 200, or 500 if that fails.').default(false),
   tls: kafkaTls.optional(),
   sasl: kafkaSasl.optional(),
