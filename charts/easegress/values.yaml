@@ -99,6 +99,18 @@ publish:
   # IP addresses and host names to write instead.
   addresses: []
 
+# -- Functions ----------------------------------------------------------------------------------------------------------
+
+functions:
+  # Namespaces in which FunctionSpecs run. They must exist. Whoever may create a FunctionSpec there can read the Secrets of
+  # that namespace. Empty: none.
+  namespaces: []
+  # Runtimes that they may use: inline, container, knative. With container, the operator may create Deployments and
+  # Services in those namespaces; with knative, Knative Services.
+  runtimes: [inline]
+  # ServiceAccounts that a function may name in serviceAccountName. Other Pods of functions get no token.
+  serviceAccounts: []
+
 # -- CRDs, permissions --------------------------------------------------------------------------------------------------
 
 crds:

@@ -24,7 +24,8 @@ export interface AccessRule {
   readonly why: string;
 }
 
-const readers = clusterKinds.map(readerOf);
+/** The rules for functions are in function-access.ts. */
+const readers = clusterKinds.filter(({ feature }) => feature !== 'functions').map(readerOf);
 const own = resourceKinds.filter(({ group }) => group === ownGroup);
 
 export const accessRules: readonly AccessRule[] = [
@@ -149,7 +150,7 @@ function readerOf({ group, plural, scope, fetch, optional, feature }: ResourceKi
     group,
     resources: [plural],
     verbs: fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'],
-    ...(feature === undefined ? {} : { feature }),
+    ...(feature === undefined || feature === 'functions' ? {} : { feature }),
     why: optional ?? `nothing is served, because ${plural} cannot be read`,
   };
 }

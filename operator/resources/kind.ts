@@ -31,8 +31,8 @@ export interface ResourceKind {
   readonly status?: 'conditions' | 'classes' | 'addresses';
   /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
-  /** In a cluster, only read if this feature is enabled. */
-  readonly feature?: 'configMaps';
+  /** In a cluster, only read if this feature is enabled. `functions`: only in the namespaces that run functions. */
+  readonly feature?: 'configMaps' | 'functions';
   readonly description: string;
   readonly schema: z.ZodObject;
   readonly columns: readonly {

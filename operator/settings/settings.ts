@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { clusterFields } from './cluster.ts';
 import { certificateFault, fleetFields, ingressPortFault } from './fleet.ts';
+import { functionFields, functionsFault } from './functions.ts';
 import { ingressFields } from './ingress.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
@@ -67,6 +68,7 @@ export const operatorSettingsSchema = z
     debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
     ...referenceFields,
     ...tenancyFields,
+    ...functionFields,
     ...ingressFields,
     ...fleetFields,
     ...clusterFields,
@@ -82,6 +84,7 @@ export const operatorSettingsSchema = z
       ingressPortFault(settings) ??
       certificateFault(settings) ??
       publishFault(settings) ??
+      functionsFault(settings) ??
       customFiltersFault(settings);
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
   });

@@ -20,7 +20,7 @@ import { readApiObject, type ApiObject } from '#operator/kubernetes/watch-lines.
 import type { Clock } from '#proxy/process/clock.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
-import { clusterKinds } from '#operator/resources/index.ts';
+import { clusterKinds, ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating } from '#operator/resources/namespace.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
@@ -38,6 +38,8 @@ export interface KubernetesOptions {
   readonly secrets?: readonly string[];
   /** Whether ConfigMaps are read. Default: no. */
   readonly configMaps?: boolean;
+  /** Namespaces that run functions. Default: none. */
+  readonly functionNamespaces?: readonly string[];
   /** Its options can name ConfigMaps. */
   readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
@@ -129,7 +131,9 @@ class ClusterSource implements KubernetesSource {
     for (const kind of kinds) {
       if (kind.feature === 'configMaps' && !configMaps) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
-      if (kind.scope === 'Cluster' || namespaces.length === 0) {
+      if (kind.feature === 'functions') {
+        for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);
+      } else if (kind.scope === 'Cluster' || namespaces.length === 0) {
         // Permissions limited to some namespaces do not cover cluster-scoped kinds.
         if (namespaces.length === 0) this.watch(kind, '');
       } else {
@@ -206,6 +210,7 @@ class ClusterSource implements KubernetesSource {
       client,
       path,
       metadataOnly,
+      ...(kind.feature === 'functions' ? { labels: `${ownGroup}/function` } : {}),
       clock,
       random,
       restored,

@@ -68,6 +68,7 @@ export function clusterSource(settings: OperatorSettings, client: ApiClient, log
     namespaces,
     className,
     configMaps,
+    functionNamespaces: settings.functionNamespaces,
     secrets,
     nginx,
     clock: systemClock,

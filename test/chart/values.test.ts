@@ -21,6 +21,9 @@ const flipped: Readonly<Record<string, unknown>> = {
   defaultCertificate: 'default/tls',
   watchNamespaces: ['team'],
   tenancy: 'strict',
+  'functions.namespaces': ['team'],
+  'functions.runtimes': ['container'],
+  'functions.serviceAccounts': ['reader'],
   'publish.from': 'none',
   'publish.addresses': ['203.0.113.7'],
   'proxy.ports': [
@@ -60,6 +63,8 @@ const needs: Readonly<Record<string, Json>> = {
   'ingressPorts.http': { proxy: { ports: twoMorePorts } },
   'ingressPorts.https': { proxy: { ports: twoMorePorts } },
   'customFilters.enabled': { references: { configMaps: true } },
+  'functions.runtimes': { functions: { namespaces: ['team'] } },
+  'functions.serviceAccounts': { functions: { namespaces: ['team'] } },
   'proxy.service.enabled': { proxy: { hostPort: { enabled: true } } },
   'proxy.service.healthCheckNodePort': { proxy: { service: { externalTrafficPolicy: 'Local' } } },
   'proxy.serviceAccount.create': { proxy: { serviceAccount: { name: 'own' } } },

@@ -128,6 +128,43 @@
 {{- end }}
 {{- end -}}
 
+{{- define "easegress.access.functions" -}}
+# Without this rule, functions get no revisions and do not run.
+- apiGroups: [apps]
+  resources: [controllerrevisions]
+  verbs: [list, watch, create, patch, delete]
+{{- if include "easegress.functionRuntime" (list . "container") }}
+# Without this rule, functions get no Pods.
+- apiGroups: [apps]
+  resources: [deployments]
+  verbs: [list, watch, create, patch, delete]
+{{- end }}
+{{- if include "easegress.functionRuntime" (list . "container") }}
+# Without this rule, proxies do not find those Pods.
+- apiGroups: ['']
+  resources: [services]
+  verbs: [list, watch, create, patch, delete]
+{{- end }}
+{{- if include "easegress.functionRuntime" (list . "container") }}
+# Without this rule, conditions do not say why a Pod cannot start.
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [list, watch]
+{{- end }}
+{{- if include "easegress.functionRuntime" (list . "container") }}
+# Without this rule, functions are not scaled by CPU.
+- apiGroups: [autoscaling]
+  resources: [horizontalpodautoscalers]
+  verbs: [list, watch, create, patch, delete]
+{{- end }}
+{{- if include "easegress.functionRuntime" (list . "knative") }}
+# Without this rule, functions get no Knative Service.
+- apiGroups: [serving.knative.dev]
+  resources: [services]
+  verbs: [list, watch, create, patch, delete]
+{{- end }}
+{{- end -}}
+
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]

@@ -9,6 +9,7 @@
 {{- include "easegress.checks.proxy" . -}}
 {{- include "easegress.checks.ports" . -}}
 {{- include "easegress.checks.scope" . -}}
+{{- include "easegress.checks.functions" . -}}
 {{- end -}}
 
 {{- /* Not every release name is a valid name for a Service. */ -}}

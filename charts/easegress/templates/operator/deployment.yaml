@@ -105,6 +105,13 @@ spec:
             {{- end }}
             - --custom-filters-from={{ $namespace }}
             {{- end }}
+            {{- with (.Values.functions).namespaces }}
+            - --function-namespaces={{ join "," . }}
+            - --function-runtimes={{ include "easegress.functionRuntimes" $ }}
+            {{- with $.Values.functions.serviceAccounts }}
+            - --function-service-accounts={{ join "," . }}
+            {{- end }}
+            {{- end }}
             {{- with .Values.defaultCertificate }}
             - --default-certificate={{ . }}
             {{- end }}
