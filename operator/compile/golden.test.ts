@@ -136,6 +136,7 @@ function contentText(unit: AnyUnit): Record<string, unknown> {
       };
     }
     case 'value':
+    case 'function':
     case 'endpoints':
       return { ...unit.content };
     case 'certificate': {

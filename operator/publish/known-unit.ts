@@ -1,6 +1,7 @@
 // A unit as publish keeps it, and the tables of all units that the views share.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { allFunctions, isRunner, runnerAudience } from '#proxy/contract/function-unit.ts';
 import { measureUnit } from '#proxy/contract/hash.ts';
 import { contentFor } from '#proxy/contract/older-units.ts';
 import { unitKinds, unitReferences, type AnyUnit, type UnitKind } from '#proxy/contract/units.ts';
@@ -25,7 +26,15 @@ export interface UnitStep {
 export interface UnitTables {
   readonly units: ReadonlyMap<string, KnownUnit>;
   readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
-  listeners(): Iterable<KnownUnit>;
+  /** Listeners and functions: the units that an audience selects. */
+  roots(): Iterable<KnownUnit>;
+}
+
+/** A runner gets functions and never a listener, whatever the listener's audience is called. */
+export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean {
+  if (unit.kind === 'listener') return audiences.includes(unit.content.audience) && !isRunner(audiences);
+  if (unit.kind !== 'function') return false;
+  return audiences.includes(runnerAudience(unit.content.namespace)) || audiences.includes(allFunctions);
 }
 
 /** The first minor version of the protocol whose proxies need no substitutes. */

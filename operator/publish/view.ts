@@ -2,6 +2,7 @@
 // changed in it lately. Nothing outside it is ever sent to a session of the view.
 //
 //   audience ──▶ listener ──▶ owner ──▶ rule ──▶ pipeline ──▶ upstream ──▶ endpoints (live)
+//   audience of a runner ──▶ function
 //
 // A unit is a member while it exists and something counts it: the audience (a listener), or a member that refers to
 // it. Units form a graph without cycles (units.ts), so counting is exact. Every change of the closure is one step of
@@ -12,7 +13,7 @@
 import { hasEndpoints } from '#operator/compile/result.ts';
 import { ViewVersion } from '#proxy/contract/hash.ts';
 import { History, type Changed } from './history.ts';
-import { namesLiveUnit, reducedUnit, type KnownUnit, type UnitStep, type UnitTables } from './known-unit.ts';
+import { isRootFor, namesLiveUnit, reducedUnit, type KnownUnit, type UnitStep, type UnitTables } from './known-unit.ts';
 
 interface Member {
   /** The references that this view counted for the unit, so that removal releases exactly those. */
@@ -51,7 +52,7 @@ export class View {
     this.audiences = audiences;
     this.tables = tables;
     this.fields = fields;
-    for (const listener of tables.listeners()) this.root(listener.unit.name, listener);
+    for (const root of tables.roots()) this.root(root.unit.name, root);
     this.commit();
   }
 
@@ -124,8 +125,8 @@ export class View {
     return this.commit();
   }
 
-  private root(name: string, listener: KnownUnit | undefined): void {
-    const selected = listener?.unit.kind === 'listener' && this.audiences.includes(listener.unit.content.audience);
+  private root(name: string, known: KnownUnit | undefined): void {
+    const selected = known !== undefined && isRootFor(known.unit, this.audiences);
     if (selected === this.roots.has(name)) return;
     if (selected) {
       this.roots.add(name);

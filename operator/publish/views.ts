@@ -16,7 +16,7 @@ export class Views {
   private readonly units = new Map<string, KnownUnit>();
   /** Listener → the owners attached to it. */
   private readonly ownersOf = new Map<string, Set<string>>();
-  private readonly listenerNames = new Set<string>();
+  private readonly rootNames = new Set<string>();
   /** In order of last use, so that the first without sessions is the one to drop. */
   private readonly views = new Map<string, View>();
   private readonly tables: UnitTables;
@@ -25,7 +25,7 @@ export class Views {
     this.tables = {
       units: this.units,
       ownersOf: this.ownersOf,
-      listeners: () => this.listenerUnits(),
+      roots: () => this.rootUnits(),
     };
   }
 
@@ -80,12 +80,12 @@ export class Views {
   private index(before: KnownUnit | undefined, after: KnownUnit | undefined): void {
     if (before !== undefined) {
       this.units.delete(before.unit.name);
-      this.listenerNames.delete(before.unit.name);
+      this.rootNames.delete(before.unit.name);
       if (before.hangsOn !== null) this.ownersOf.get(before.hangsOn)?.delete(before.unit.name);
     }
     if (after !== undefined) {
       this.units.set(after.unit.name, after);
-      if (after.unit.kind === 'listener') this.listenerNames.add(after.unit.name);
+      if (after.unit.kind === 'listener' || after.unit.kind === 'function') this.rootNames.add(after.unit.name);
       if (after.hangsOn !== null) {
         const owners = this.ownersOf.get(after.hangsOn);
         if (owners === undefined) this.ownersOf.set(after.hangsOn, new Set([after.unit.name]));
@@ -96,10 +96,10 @@ export class Views {
     if (left !== null && this.ownersOf.get(left)?.size === 0) this.ownersOf.delete(left);
   }
 
-  private *listenerUnits(): Iterable<KnownUnit> {
-    for (const name of this.listenerNames) {
-      const listener = this.units.get(name);
-      if (listener !== undefined) yield listener;
+  private *rootUnits(): Iterable<KnownUnit> {
+    for (const name of this.rootNames) {
+      const root = this.units.get(name);
+      if (root !== undefined) yield root;
     }
   }
 

@@ -5,6 +5,7 @@
 //                                      └───────▶ value
 //      (an owner names its listener; everything else points to the right)
 //   listener, owner ──▶ certificate (live)
+//   function: for runners only (function-unit.ts)
 //
 // Live units (endpoints, certificate) change in place, have a sequence of their own and are no part of a version.
 // All durations are integer milliseconds, all sizes bytes; every default has been applied by compile.
@@ -14,6 +15,7 @@
 // restricts access also states `protects: true`: it is always sent, and older proxies reject the unit.
 
 import { z } from 'zod';
+import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
@@ -401,6 +403,7 @@ export const unitKinds = {
   upstream: { content: upstreamContent, live: false },
   endpoints: { content: endpointsContent, live: true },
   certificate: { content: certificateContent, live: true },
+  function: { content: functionContent, live: false },
 } as const;
 
 export type UnitKind = keyof typeof unitKinds;
@@ -437,6 +440,7 @@ export function unitReferences(unit: AnyUnit): string[] {
     case 'value':
     case 'endpoints':
     case 'certificate':
+    case 'function':
       return [];
     case 'owner': {
       const { rules, before, after, certificates = [], tls } = unit.content;

@@ -1,0 +1,98 @@
+// One revision of an inline function, as a runner gets it, and how proxies address it there. Proxies never get these units:
+// a runner's session has an audience of its own, whose view holds the function units of one namespace and nothing else.
+
+import { z } from 'zod';
+
+const ms = z.number().int().min(0);
+const count = z.number().int().min(0);
+
+/** Which CloudEvents a function wants. */
+const eventTrigger = z.strictObject({
+  /** The path as the function sees it; `` = any. */
+  path: z.string(),
+  /** Attribute → value; a trailing `*` matches any rest. One of them must match in all attributes. Empty = every event. */
+  filters: z.array(z.record(z.string(), z.string())),
+});
+export type EventTrigger = z.infer<typeof eventTrigger>;
+
+/** Name: `functionUnitName()`. */
+export const functionContent = z.strictObject({
+  namespace: z.string(),
+  /** Name of the FunctionSpec. */
+  name: z.string(),
+  /** `hello-00001`. */
+  revision: z.string(),
+  /** An ES module in JavaScript or TypeScript, as the user wrote it. */
+  code: z.string(),
+  env: z.record(z.string(), z.string().meta({ secret: true })),
+  invoke: z.enum(['http', 'cloudevent']),
+  /** An event must pass one of them. Empty = every event. */
+  triggers: z.array(eventTrigger),
+  /** Of one call, until its response has ended. */
+  timeout: ms.min(1),
+  /** Bytes for each worker; 0 = the runner's default. */
+  memory: count,
+  /** Calls that a worker has at a time; 0 = no limit. */
+  concurrency: count,
+  /** Workers in each runner. */
+  scale: z.strictObject({
+    min: count,
+    /** 0 = the runner's default. */
+    max: count,
+    metric: z.enum(['concurrency', 'rps']),
+    /** Load of one worker above which another one starts; `utilization` is applied already. */
+    target: z.number().positive(),
+    idleTimeout: ms,
+  }),
+  /** With `tenancy: strict`: inside the cluster, `fetch` only reaches the Services of the function's namespace. */
+  confined: z.boolean(),
+});
+export type FunctionContent = z.infer<typeof functionContent>;
+
+export function functionUnitName(namespace: string, revision: string): string {
+  return `function/${namespace}/${revision}`;
+}
+
+const audiencePrefix = 'functions/';
+
+/** The audience of a namespace's runner. */
+export function runnerAudience(namespace: string): string {
+  return `${audiencePrefix}${namespace}`;
+}
+
+/** Outside a cluster, one runner serves all namespaces. */
+export const allFunctions = runnerAudience('*');
+
+export function isRunner(audiences: readonly string[]): boolean {
+  return audiences.some((audience) => audience.startsWith(audiencePrefix));
+}
+
+/** The Service of a namespace's runner, and the name of its port. Its ServiceAccount has the same name. */
+export function runnerService(release = 'easegress'): { readonly name: string; readonly port: string } {
+  return { name: `${release}-runner`, port: 'http' };
+}
+
+/** Request header with `<namespace>/<revision>`. A proxy always overwrites it, and the function does not see it. */
+export const revisionHeader = 'Easegress-Revision';
+/** Response header of an answer that the runner made instead of the function. Its value is a `RunnerFailure`. */
+export const failureHeader = 'Easegress-Function-Error';
+/** Response header of a call that waited for a worker to start. A proxy counts and removes it. */
+export const coldStartHeader = 'Easegress-Cold-Start';
+
+/** Why a runner answered instead of the function, and with which status. */
+export const runnerFailures = {
+  InvalidEvent: 400,
+  EventTooLarge: 413,
+  NotAnEvent: 415,
+  NoResponse: 500,
+  Threw: 500,
+  OutOfMemory: 500,
+  /** The worker ended during the call, through no fault of that call. */
+  WorkerEnded: 502,
+  /** The next three are answered before the function is called. */
+  LoadFailed: 503,
+  UnknownRevision: 503,
+  Overloaded: 503,
+  Timeout: 504,
+} as const;
+export type RunnerFailure = keyof typeof runnerFailures;
