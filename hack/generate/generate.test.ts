@@ -57,7 +57,7 @@ describe('the filter folders, lists, documents and samples', () => {
 
   it('agree on what runs', () => {
     expect([...filters.keys()].toSorted()).toEqual(active.map((schema) => schema.kind).toSorted());
-    for (const schema of active) expect(filters.get(schema.kind)?.schema, schema.kind).toBe(schema);
+    for (const schema of active) expect(filters.get(schema.kind)?.schema, schema.kind).toBe(schema.expandsTo ?? schema);
   });
 
   it.each(active.map((schema) => schema.kind))('hold schema, filter, tests and README of %s', async (kind) => {

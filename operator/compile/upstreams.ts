@@ -96,7 +96,7 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
   const diagnostics: Diagnostic[] = [];
   const uses = schema.pools(spec);
   for (const use of uses) {
-    const name = `upstream/${filter.pipeline}/${filter.name}/${use.path}`;
+    const name = `upstream/${filter.pipeline}/${filter.name}/${use.id ?? use.path}`;
     const { content, found } = upstreamOf(read, filter, use);
     diagnostics.push(...policyFindings(filter, use), ...found);
     units.push(emit('upstream', name, content, filter.sources));

@@ -22,6 +22,8 @@ import type { FleetMessage } from './messages.ts';
 /** Rounds in which a new leader only listens. */
 const silentRounds = 2;
 const trailingRounds = 10;
+/** Milliseconds between two rounds that urgent reports cause. */
+const urgentGapMs = 20;
 
 /** The way to the other replicas. */
 export interface Replicas {
@@ -46,17 +48,20 @@ export class FleetSharing implements Disposable {
   private readonly results = new Map<string, FleetPlace & FleetState & { readonly at: number }>();
   /** What the leader holds from this replica. */
   private readonly forwarded = new Map<string, FleetPlace>();
+  private readonly listeners = new Map<TopicName, (state: FleetPlace & FleetState) => void>();
   private rounds = 0;
   private fastRounds = 0;
   private cancel: () => void;
   private cancelFast: (() => void) | null = null;
+  private cancelUrgent: (() => void) | null = null;
+  private urgentAt = Number.NEGATIVE_INFINITY;
 
   constructor(sessions: OwnProxies, clock: Clock, replicas: Replicas | null = null) {
     this.sessions = sessions;
     this.clock = clock;
     this.replicas = replicas;
     this.others = new FleetParts(() => clock.now());
-    for (const parts of [sessions.reported, this.others]) parts.onFast = () => this.scheduleFast();
+    for (const parts of [sessions.reported, this.others]) parts.onFast = (isUrgent) => this.tookFast(isUrgent);
     this.cancel = this.schedule();
   }
 
@@ -69,6 +74,11 @@ export class FleetSharing implements Disposable {
   recent(topic: TopicName, maxAgeMs: number): readonly FleetState[] {
     const since = this.clock.now() - maxAgeMs;
     return [...this.results.values()].filter((result) => result.topic === topic && result.at >= since);
+  }
+
+  /** `listener` gets each result of the topic, for each fleet. */
+  listens(topic: TopicName, listener: (state: FleetPlace & FleetState) => void): void {
+    this.listeners.set(topic, listener);
   }
 
   /** Another replica reported for its proxies. */
@@ -89,6 +99,7 @@ export class FleetSharing implements Disposable {
   [Symbol.dispose](): void {
     this.cancel();
     this.cancelFast?.();
+    this.cancelUrgent?.();
     for (const parts of [this.sessions.reported, this.others]) parts.onFast = null;
   }
 
@@ -98,6 +109,16 @@ export class FleetSharing implements Disposable {
       this.round(false);
       if (this.cancelFast === null && this.replicas?.leading === false) this.round(true);
       this.cancel = this.schedule();
+    });
+  }
+
+  private tookFast(isUrgent: boolean): void {
+    this.scheduleFast();
+    if (!isUrgent) return;
+    this.cancelUrgent ??= this.clock.timer(Math.max(0, this.urgentAt + urgentGapMs - this.clock.now()), () => {
+      this.cancelUrgent = null;
+      this.urgentAt = this.clock.now();
+      this.round(true, isForLeader);
     });
   }
 
@@ -111,30 +132,32 @@ export class FleetSharing implements Disposable {
     });
   }
 
-  private round(fast: boolean): void {
+  private round(fast: boolean, takes: (topic: TopicName) => boolean = () => true): void {
     const { replicas } = this;
     if (replicas !== null && !replicas.leading) {
       this.rounds = 0;
-      this.forward(replicas, fast);
+      this.forward(replicas, fast, takes);
       return;
     }
-    if (replicas !== null && this.rounds <= silentRounds) return;
+    const isNew = replicas !== null && this.rounds <= silentRounds;
+    const isDue = (topic: TopicName): boolean => takes(topic) && (!isNew || isForLeader(topic));
     for (const topic of Object.keys(fleetTopics))
-      if (isTopic(topic) && isFast(topic) === fast) this.dropped.set(topic, 0);
+      if (isTopic(topic) && isFast(topic) === fast && isDue(topic)) this.dropped.set(topic, 0);
     for (const state of this.sessions.reported.merged(this.others, fast)) {
       const { topic } = state.place;
+      if (!isDue(topic)) continue;
       this.dropped.set(topic, (this.dropped.get(topic) ?? 0) + state.dropped);
       this.share(state.place, state);
-      replicas?.tellAll(messageOf(state));
+      if (!isForLeader(topic)) replicas?.tellAll(messageOf(state));
     }
   }
 
   /** Withdraws the part of a fleet whose last proxy has left this replica; the leader would count it forever. */
-  private forward(replicas: Replicas, fast: boolean): void {
+  private forward(replicas: Replicas, fast: boolean, takes: (topic: TopicName) => boolean): void {
     const states = new Map(this.sessions.reported.merged(undefined, fast).map((state) => [keyOf(state.place), state]));
     for (const [key, { place }] of states) this.forwarded.set(key, place);
     for (const [key, place] of this.forwarded) {
-      if (isFast(place.topic) !== fast) continue;
+      if (isFast(place.topic) !== fast || !takes(place.topic)) continue;
       replicas.tellLeader(messageOf(states.get(key) ?? { place, values: {}, proxies: 0, dropped: 0 }));
       if (!states.has(key)) this.forwarded.delete(key);
     }
@@ -142,8 +165,14 @@ export class FleetSharing implements Disposable {
 
   private share(place: FleetPlace, { values, proxies }: FleetState): void {
     this.results.set(keyOf(place), { ...place, values, proxies, at: this.clock.now() });
-    if (!('operatorsOnly' in fleetTopics[place.topic])) this.sessions.share(place, { values, proxies });
+    this.listeners.get(place.topic)?.({ ...place, values, proxies });
+    if ('operatorsOnly' in fleetTopics[place.topic] || isForLeader(place.topic)) return;
+    this.sessions.share(place, { values, proxies });
   }
+}
+
+function isForLeader(topic: TopicName): boolean {
+  return 'forLeader' in fleetTopics[topic];
 }
 
 function messageOf({ place, values, proxies }: MergedState & { readonly place: FleetPlace }): FleetMessage {

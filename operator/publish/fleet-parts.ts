@@ -9,6 +9,7 @@ import {
   mergeValues,
   readValues,
   type FleetState,
+  type FleetTopic,
   type TopicName,
 } from '#proxy/contract/fleet-topics.ts';
 
@@ -47,7 +48,7 @@ export interface MergedState extends FleetState {
 
 export class FleetParts {
   /** Called for each report on a fast topic. */
-  onFast: (() => void) | null = null;
+  onFast: ((isUrgent: boolean) => void) | null = null;
   private readonly now: () => number;
   private readonly senders = new Map<string, Sender>();
 
@@ -58,7 +59,8 @@ export class FleetParts {
 
   /** `connection` is where it came from: a sender that is back on another is not gone when the former one ends. */
   take(from: { readonly name: string; readonly connection: object }, place: FleetPlace, state: FleetState): void {
-    const values = readValues(fleetTopics[place.topic], state.values);
+    const topic: FleetTopic = fleetTopics[place.topic];
+    const values = readValues(topic, state.values);
     if (values === null) return;
     const { name, connection } = from;
     const parts = this.senders.get(name)?.parts ?? new Map<string, Part>();
@@ -66,7 +68,7 @@ export class FleetParts {
     if (withdrawn) parts.delete(keyOf(place));
     else parts.set(keyOf(place), { place, values, proxies: state.proxies, at: this.now() });
     this.senders.set(name, { connection, parts, leftAt: null });
-    if (isFast(place.topic)) this.onFast?.();
+    if (isFast(place.topic)) this.onFast?.(topic.isUrgent?.(values) === true);
   }
 
   leave(name: string, connection: object): void {
@@ -92,9 +94,12 @@ export class FleetParts {
     const now = this.now();
     for (const [name, { parts, leftAt }] of this.senders) {
       const goneMs = now - (leftAt ?? now);
-      if (goneMs >= lingerMs) this.senders.delete(name);
-      else if (!fast || goneMs < fastLingerMs)
-        yield* [...parts.values()].filter(({ place }) => isFast(place.topic) === fast);
+      if (goneMs >= lingerMs) {
+        this.senders.delete(name);
+        continue;
+      }
+      const counts = (topic: TopicName): boolean => !fast || goneMs < fastLingerMs || 'forLeader' in fleetTopics[topic];
+      yield* [...parts.values()].filter(({ place: { topic } }) => isFast(topic) === fast && counts(topic));
     }
   }
 }

@@ -6,6 +6,8 @@ import type { z } from 'zod';
 export interface PoolUse {
   /** Where the pool stands inside the spec, as `pools[0]`. */
   readonly path: string;
+  /** Names the upstream unit instead of `path`, for a pool that keeps its identity when it moves in a list. */
+  readonly id?: string;
   /** `main`, `candidate#0`: part of the upstream's title. */
   readonly role: string;
   readonly pool: Readonly<Record<string, unknown>>;
@@ -53,6 +55,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly identifies?: true;
   /** Finds the pools of a valid spec; compile turns each into an upstream unit and empties its place. */
   readonly pools?: (spec: z.infer<S>) => PoolUse[];
+  /** The spec names a FunctionSpec. Compile replaces it with a spec of this schema, which is what proxies get. */
+  readonly expandsTo?: FilterSchema;
   /** The `backendPool` of a path and the backend of an Ingress become a filter of this kind. Exactly one kind sets it. */
   readonly servesBackendPools?: true;
   /**

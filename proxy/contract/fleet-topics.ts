@@ -6,6 +6,15 @@
 
 import { z } from 'zod';
 import { budgetUse, joinUses, maxSharedBudgets, rankOfUse, type BudgetUse } from './budget-use.ts';
+import {
+  demand,
+  heartbeatKey,
+  joinDemand,
+  laterDemand,
+  rankOfDemand,
+  silentAfterMs,
+  type Demand,
+} from './function-demand.ts';
 import { joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
 import { maxReportBytes } from './messages.ts';
 
@@ -16,11 +25,11 @@ export const fastIntervalMs = 200;
 
 interface Merge<V> {
   readonly value: z.ZodType<V>;
-  readonly join: (a: V, b: V) => V;
+  readonly join: (a: V, b: V, key: string) => V;
   /** Higher = kept rather than others. */
   readonly rank: (value: V, key: string) => number;
   /** The value as it is that many milliseconds later. */
-  readonly later: (value: V, ms: number) => V;
+  readonly later: (value: V, ms: number, key: string) => V;
 }
 
 const same = <V>(value: V): V => value;
@@ -55,6 +64,7 @@ export const merges = {
     later: same,
   } satisfies Merge<ReportedState>,
   budget: { value: budgetUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<BudgetUse>,
+  demand: { value: demand, join: joinDemand, rank: rankOfDemand, later: laterDemand } satisfies Merge<Demand>,
 } as const;
 
 export interface FleetTopic {
@@ -64,6 +74,10 @@ export interface FleetTopic {
   readonly operatorsOnly?: true;
   /** Proxies only report such a topic while they need it. */
   readonly fast?: true;
+  /** The leader acts on it. The result goes to nobody else, a new leader has it at once, and senders that left linger. */
+  readonly forLeader?: true;
+  /** Whether a report is passed on at once, instead of in the next round. Only for fast topics. */
+  readonly isUrgent?: (values: FleetValues) => boolean;
 }
 
 export const fleetTopics = {
@@ -73,6 +87,10 @@ export const fleetTopics = {
   states: { merge: 'state', mostKeys: maxStates, operatorsOnly: true },
   /** See budget-use.ts. */
   limits: { merge: 'budget', mostKeys: maxSharedBudgets, fast: true },
+  /** See function-demand.ts. */
+  functions: { merge: 'demand', mostKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
+  /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
+  cancels: { merge: 'max', mostKeys: 500, fast: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 
@@ -125,8 +143,8 @@ export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Par
   const joined = new Map<string, unknown>();
   for (const { values, ageMs } of parts) {
     for (const [key, value] of Object.entries(values)) {
-      const now = later(value, ageMs);
-      joined.set(key, joined.has(key) ? join(joined.get(key), now) : now);
+      const now = later(value, ageMs, key);
+      joined.set(key, joined.has(key) ? join(joined.get(key), now, key) : now);
     }
   }
   const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA)).slice(0, mostKeys);
@@ -137,6 +155,26 @@ export function mergeValues({ merge, mostKeys }: FleetTopic, parts: Iterable<Par
 /** Whether keys may have been left out on the way, because there is no room for another one. */
 export function isFull({ mostKeys }: FleetTopic, values: FleetValues): boolean {
   return Object.keys(values).length >= mostKeys || Buffer.byteLength(JSON.stringify(values)) > maxReportBytes - 2048;
+}
+
+export interface FleetDemand {
+  /** By `demandKey()`. */
+  readonly revisions: ReadonlyMap<string, Demand>;
+  /** No proxy behind the result is silent and no key was left out, so revisions that are not listed are idle there. */
+  readonly isComplete: boolean;
+}
+
+/** `values`: a result of the topic `functions`. */
+export function demandOf(values: FleetValues): FleetDemand {
+  // Results only hold what the schema of their topic has read.
+  const revisions = new Map(Object.entries(values as Readonly<Record<string, Demand>>));
+  const ageMs = revisions.get(heartbeatKey)?.idleMs ?? Number.POSITIVE_INFINITY;
+  revisions.delete(heartbeatKey);
+  return { revisions, isComplete: ageMs < silentAfterMs && !isFull(fleetTopics.functions, values) };
+}
+
+function hasWaiting(values: Readonly<Record<string, unknown>>): boolean {
+  return Object.values(values as Readonly<Record<string, Demand>>).some(({ waiting }) => waiting > 0);
 }
 
 /** As many as fit into a report. */

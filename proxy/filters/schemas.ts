@@ -12,6 +12,7 @@ import { dataBuilderSchema } from './data-builder/schema.ts';
 import { fallbackSchema } from './fallback/schema.ts';
 import { fileServerSchema } from './file-server/schema.ts';
 import { forwardAuthSchema } from './forward-auth/schema.ts';
+import { functionSchema } from './function/schema.ts';
 import { grpcProxySchema } from './grpc-proxy/schema.ts';
 import { headerLookupSchema } from './header-lookup/schema.ts';
 import { headerToJsonSchema } from './header-to-json/schema.ts';
@@ -44,6 +45,8 @@ import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
 export { balancingPolicies } from './load-balance-schema.ts';
 export { splitAuthUrl } from './forward-auth/schema.ts';
+export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
+export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';
 export type { Action, Condition, Step } from './rewriter/schema.ts';
 export { checkPool } from './pool-rules.ts';
 
@@ -59,6 +62,7 @@ const list = [
   fallbackSchema,
   fileServerSchema,
   forwardAuthSchema,
+  functionSchema,
   grpcProxySchema,
   headerLookupSchema,
   headerToJsonSchema,

@@ -1,0 +1,51 @@
+// The fleet topic `functions`: how much each revision is used, for the leader's autoscaler. A proxy that serves a function
+// reports every second, and at once when a request finds no instance. Idle revisions are left out, so that their number
+// does not matter; the key `heartbeatKey` is always there and tells an idle proxy from a silent one.
+
+import { z } from 'zod';
+
+export const demandIntervalMs = 1000;
+/** A revision is reported for this long after its last request, in case reports are lost. */
+export const idleReportMs = 10_000;
+/** A proxy that has not reported for this long is silent. */
+export const silentAfterMs = 4000;
+export const heartbeatKey = '';
+
+const amount = z.number().nonnegative();
+
+export const demand = z.object({
+  /** Requests that instances work on or that wait, on average since the last report. Never less than `waiting`. */
+  load: amount,
+  /** Requests that wait for an instance now. */
+  waiting: amount,
+  /** New requests per second. */
+  rps: amount,
+  /** Since the last request ended; 0 while there is one. For `heartbeatKey`: the age of the oldest report. */
+  idleMs: amount,
+});
+export type Demand = z.infer<typeof demand>;
+
+export const noDemand: Demand = { load: 0, waiting: 0, rps: 0, idleMs: 0 };
+
+export function demandKey(namespace: string, revision: string): string {
+  return `${namespace}/${revision}`;
+}
+
+export function joinDemand(a: Demand, b: Demand, key: string): Demand {
+  return {
+    load: a.load + b.load,
+    waiting: a.waiting + b.waiting,
+    rps: a.rps + b.rps,
+    idleMs: (key === heartbeatKey ? Math.max : Math.min)(a.idleMs, b.idleMs),
+  };
+}
+
+export function rankOfDemand({ load, waiting }: Demand, key: string): number {
+  if (key === heartbeatKey) return Number.MAX_SAFE_INTEGER;
+  return waiting > 0 ? 1e9 + load : load;
+}
+
+/** Only the heartbeat ages: a revision that a silent proxy last reported as busy stays busy. */
+export function laterDemand(value: Demand, ms: number, key: string): Demand {
+  return key === heartbeatKey ? { ...value, idleMs: Math.round(value.idleMs + ms) } : value;
+}

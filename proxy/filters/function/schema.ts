@@ -1,0 +1,66 @@
+// Fields of the Function filter. A pipeline only names a FunctionSpec. Compile expands that name to the revisions and
+// settings of the function, and proxies get the expanded form.
+
+import { z } from 'zod';
+import { defineFilterSchema, type FilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
+import { durationField } from '#proxy/primitives/duration.ts';
+import { flag, integer, list, methodList, requiredText, text } from '#proxy/primitives/fields.ts';
+import { poolSchema } from '../pool-schema.ts';
+import { asyncSchema, coldStartSchema, functionRetrySchema } from './fields.ts';
+
+/** Selects the revision with this tag. */
+export const tagHeader = 'Knative-Serving-Tag';
+
+const named = z.strictObject({
+  function: requiredText('Name of a FunctionSpec in the namespace of the pipeline.', 253),
+});
+
+const revision = z.strictObject({
+  name: requiredText('Name of the revision.', 253),
+  percent: integer('Its share of the requests without a tag.', 0, 100),
+  tags: list(text('A tag.', 63), 64, 'Tags that select it.').default([]),
+  concurrency: integer('Requests that an instance has at a time; 0 = no limit.', 0, 1_000_000).default(0),
+  pool: poolSchema,
+});
+
+const expanded = named.extend({
+  runner: flag('The instances are runners of inline functions.').default(false),
+  stopped: flag('All requests get 503.').default(false),
+  revisions: list(revision, 128, 'Revisions that have a share or a tag. Without any, requests wait.').default([]),
+  methods: methodList('Other methods get 405, except for a DELETE that cancels a call. Empty allows all.').default([]),
+  timeout: durationField('Time limit of a call, with all its attempts.').default('30s'),
+  coldStart: coldStartSchema.prefault({}),
+  retry: functionRetrySchema.prefault({}),
+  async: asyncSchema.prefault({}),
+});
+export type ExpandedFunction = z.infer<typeof expanded>;
+
+const common = {
+  kind: 'Function',
+  description: 'Calls a function and returns its response.',
+  results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited', 'accepted'],
+  answers: ['accepted'],
+  status: 'beta',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+} as const;
+
+export const expandedFunctionSchema = defineFilterSchema({
+  ...common,
+  spec: expanded,
+  pools: ({ revisions, timeout }) =>
+    revisions.map(({ name, pool }, index): PoolUse => ({
+      path: `revisions[${index}].pool`,
+      id: name,
+      role: name,
+      pool: { ...pool, timeout },
+    })),
+});
+
+export const functionSchema = defineFilterSchema({
+  ...common,
+  spec: named,
+  // `pools` takes what the schema's own `spec` has parsed, which only compile can promise.
+  expandsTo: expandedFunctionSchema as unknown as FilterSchema,
+});
