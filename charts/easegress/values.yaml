@@ -98,6 +98,14 @@ publish:
   from: auto
   # IP addresses and host names to write instead.
   addresses: []
+# A port and a ClusterIP Service, <release>-private, for routes that only clients inside the cluster may use.
+privateGateway:
+  # Open it. Functions with `visibility: cluster` need it.
+  enabled: false
+  # Port that the proxies listen on. The Service has port 80.
+  port: 8081
+  # With proxy.hostNetwork, the port is open on the nodes. Set this once a firewall closes it to outside clients.
+  onNodes: false
 
 # -- Functions ----------------------------------------------------------------------------------------------------------
 

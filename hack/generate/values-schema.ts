@@ -77,6 +77,7 @@ const rules: Readonly<Record<string, Json>> = {
   'functions.namespaces': texts(`^${label}$`),
   'functions.runtimes': { type: 'array', minItems: 1, items: oneOf('inline', 'container', 'knative') },
   'functions.serviceAccounts': texts(`^${names}$`),
+  'privateGateway.port': number(1024, 65_535),
   'publish.from': oneOf('auto', 'service', 'nodes', 'none'),
   'publish.addresses': texts('^[-0-9a-zA-Z.:]+$'),
   'webhook.port': port,

@@ -28,6 +28,8 @@ const taken = [
   '--nginx-classless',
   '--nginx-config',
   '--nginx-snippets',
+  '--private-host',
+  '--private-port',
   '--tenancy',
 ];
 

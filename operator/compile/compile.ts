@@ -22,7 +22,7 @@ import { Group } from './group.ts';
 import { namedFiles, objects, type Parsed } from './inputs.ts';
 import { globalFilterCell, pipelineCell } from './pipelines.ts';
 import { classCell } from './ingress/class.ts';
-import { ingressListenerCell } from './ingress/listeners.ts';
+import { ingressListenerCell, ingressPorts } from './ingress/listeners.ts';
 import { type IngressOptions, ingressOptions } from './ingress/options.ts';
 import { ingressCell } from './ingress/ingresses.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
@@ -77,7 +77,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   const outputs = createOutputs();
   if (options.ingress !== undefined) graph.set(ingressOptions, '', options.ingress);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
-  for (const port of ['http', 'https']) graph.want(ingressListenerCell, port, true);
+  for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
     graph.set(fleetInput, '', options.fleet);
     graph.set(moduleNamespace, '', options.customFiltersFrom ?? '');

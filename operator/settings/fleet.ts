@@ -50,6 +50,27 @@ export function ingressPortFault(settings: {
   return null;
 }
 
+/** Private routes on a public port would be open to everybody. Returns null if the settings agree. */
+export function privatePortFault(settings: {
+  readonly kubernetes: boolean;
+  readonly fleetPorts: readonly FleetPort[];
+  readonly ingressPorts: readonly number[];
+  readonly privatePort: number;
+}): { path: string[]; message: string } | null {
+  const { kubernetes, fleetPorts, ingressPorts, privatePort } = settings;
+  if (privatePort === 0) return null;
+  const path = ['privatePort'];
+  const usual = kubernetes ? [80, 443] : [8080, 8443];
+  if ((ingressPorts.length > 0 ? ingressPorts : usual).includes(privatePort)) {
+    return { path, message: 'a port other than those of --ingress-ports, which are public' };
+  }
+  if (!kubernetes || fleetPorts.some(({ port, https }) => port === privatePort && !https)) return null;
+  return {
+    path,
+    message: `a port of --fleet-ports without \`https\`; add {"name":"private","port":${privatePort}} there`,
+  };
+}
+
 /** A Secret that the operator may not read would be missing forever. Returns null if it is readable. */
 export function certificateFault(settings: {
   readonly namespace: readonly string[];

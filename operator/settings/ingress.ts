@@ -35,6 +35,20 @@ export const ingressFields = {
     .refine((port) => port <= 65_535, 'a port up to 65535')
     .prefault('')
     .describe('public number of the TLS port, for redirects; default: the port itself'),
+  privatePort: z
+    .string()
+    .regex(/^\d{0,5}$/, 'a port up to 65535')
+    .transform(Number)
+    .refine((port) => port <= 65_535, 'a port up to 65535')
+    .prefault('')
+    .describe(
+      'port for routes that only clients in the cluster may use; without a cluster, on loopback; default: none',
+    ),
+  privateHost: z
+    .string()
+    .regex(/^$|^[-a-z0-9]+\.[-a-z0-9]+\.svc\.[-a-z0-9.]+$/, 'a name such as edge-private.gateway.svc.cluster.local')
+    .default('')
+    .describe('DNS name of the Service whose port 80 leads to --private-port'),
   ingressClass: z.string().min(1).default('easegress').describe('class of the Ingresses to serve'),
   ingressController: z
     .string()
@@ -83,6 +97,8 @@ export function ingressOptionsOf(
     ...ingressOfFiles,
     http,
     https,
+    private: settings.privatePort === 0 ? null : settings.privatePort,
+    privateHost: settings.privateHost,
     publicHttps: ingressPublicPort === 0 ? https : ingressPublicPort,
     alwaysOpen: kubernetes,
     controller: settings.ingressController,

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { clusterFields } from './cluster.ts';
-import { certificateFault, fleetFields, ingressPortFault } from './fleet.ts';
+import { certificateFault, fleetFields, ingressPortFault, privatePortFault } from './fleet.ts';
 import { functionFields, functionsFault } from './functions.ts';
 import { ingressFields } from './ingress.ts';
 import { publishFault, publishFields } from './publish.ts';
@@ -82,6 +82,7 @@ export const operatorSettingsSchema = z
     const fault =
       sourceFault(settings) ??
       ingressPortFault(settings) ??
+      privatePortFault(settings) ??
       certificateFault(settings) ??
       publishFault(settings) ??
       functionsFault(settings) ??

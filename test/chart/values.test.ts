@@ -71,11 +71,12 @@ const needs: Readonly<Record<string, Json>> = {
   'operator.serviceAccount.create': { operator: { serviceAccount: { name: 'own' } } },
   'proxy.hostNetwork.enabled': { proxy: { ports: highPorts } },
   'proxy.hostNetwork.unprivilegedPorts': { proxy: { hostNetwork: { enabled: true } } },
+  'privateGateway.onNodes': { proxy: { ports: highPorts, hostNetwork: { enabled: true } } },
   'metrics.serviceMonitor': { metrics: { enabled: true } },
 };
 
 /** A check that refuses instead is an answer as well. */
-const refused = new Set(['proxy.hostNetwork.unprivilegedPorts']);
+const refused = new Set(['proxy.hostNetwork.unprivilegedPorts', 'privateGateway.onNodes']);
 
 /** What else changes with a key. */
 const together: Readonly<Record<string, Json>> = {

@@ -28,6 +28,19 @@
 {{- define "easegress.checks.ports" -}}
 {{- $proxy := .Values.proxy -}}
 {{- $ports := (include "easegress.ports" . | fromJson).ports -}}
+{{- if include "easegress.private" . -}}
+{{- $private := include "easegress.private.port" . | int -}}
+{{- if and $proxy.hostNetwork.enabled (not (.Values.privateGateway).onNodes) -}}
+{{- include "easegress.refuse" (printf "with proxy.hostNetwork, the private gateway listens on port %d of the nodes; close that port to clients outside the cluster and set privateGateway.onNodes=true" $private) -}}
+{{- end -}}
+{{- range $proxy.ports -}}
+{{- if eq .name "private" -}}
+{{- include "easegress.refuse" "the private gateway has a port called private; set another name for that entry of proxy.ports" -}}
+{{- else if has $private (list (int .port) (int (.bindPort | default .port))) -}}
+{{- include "easegress.refuse" (printf "port %s of proxy.ports and the private gateway both use %d; set another privateGateway.port" .name $private) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- range $field := list "name" "port" "bindPort" "hostPort" "nodePort" -}}
 {{- $seen := dict -}}
 {{- range $ports -}}

@@ -9,7 +9,20 @@
 {{- if $.Values.proxy.hostNetwork.enabled -}}{{- $host = $bind -}}{{- end -}}
 {{- $ports = append $ports (set (set (deepCopy .) "bindPort" $bind) "hostPort" $host) -}}
 {{- end -}}
+{{- if include "easegress.private" . -}}
+{{- $port := include "easegress.private.port" . | int -}}
+{{- $ports = append $ports (dict "name" "private" "port" $port "bindPort" $port "hostPort" (ternary $port 0 .Values.proxy.hostNetwork.enabled) "expose" false) -}}
+{{- end -}}
 {{- dict "ports" $ports | toJson -}}
+{{- end -}}
+
+{{- /* Not empty if proxies have the private port. Values of older releases have no `privateGateway`. */ -}}
+{{- define "easegress.private" -}}
+{{- if or (.Values.privateGateway).enabled (.Values.knative).enabled -}}true{{- end -}}
+{{- end -}}
+
+{{- define "easegress.private.port" -}}
+{{- (.Values.privateGateway).port | default 8081 | int -}}
 {{- end -}}
 
 {{- define "easegress.ports.container" -}}
@@ -42,8 +55,10 @@
 
 {{- define "easegress.ports.networkPolicy" -}}
 {{- range (include "easegress.ports" . | fromJson).ports }}
+{{- if not (and (eq .name "private") (include "easegress.private" $)) }}
 - port: {{ .bindPort }}
   protocol: TCP
+{{- end }}
 {{- end }}
 {{- end -}}
 
@@ -52,6 +67,10 @@
 {{- $ports := list -}}
 {{- range .Values.proxy.ports -}}
 {{- $ports = append $ports (omit . "nodePort" "hostPort" "appProtocol" "expose") -}}
+{{- end -}}
+{{- if include "easegress.private" . -}}
+{{- /* Its clients reach it directly, so the settings for load balancers in front of the proxies do not apply. */ -}}
+{{- $ports = append $ports (dict "name" "private" "port" (include "easegress.private.port" . | int) "trustedPeers" list "proxyProtocolFrom" list) -}}
 {{- end -}}
 {{- toJson $ports -}}
 {{- end -}}

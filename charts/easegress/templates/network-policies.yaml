@@ -17,6 +17,15 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if include "easegress.private" . }}
+    # Pods of the cluster.
+    - ports:
+        - { port: {{ include "easegress.private.port" . }}, protocol: TCP }
+      {{- if not .Values.proxy.hostNetwork.enabled }}
+      from:
+        - namespaceSelector: {}
+      {{- end }}
+    {{- end }}
     - ports:
         - { port: {{ .Values.proxy.adminPort }}, protocol: TCP }
       {{- with .Values.networkPolicy.adminFrom }}

@@ -1,5 +1,6 @@
 // The two ports for Ingresses. If the fleet or an HTTPServer uses one of them, its settings come from there
-// (../listeners.ts). Otherwise the port opens with default settings as soon as an Ingress needs it.
+// (../listeners.ts). Otherwise the port opens with default settings as soon as an Ingress needs it. The private
+// port is a third one, which only exists if it is configured.
 
 import type { ListenerContent } from '#proxy/contract/units.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
@@ -16,9 +17,13 @@ import { portClaims } from '../inputs.ts';
 import { settingsOf } from '../listeners.ts';
 import { listenerOf } from '../port-settings.ts';
 
-type IngressPort = 'http' | 'https';
+export const ingressPorts = ['http', 'https', 'private'] as const;
+export type IngressPort = (typeof ingressPorts)[number];
 
-/** Name of the listener for Ingress hosts, or null. Key: `http` or `https`. */
+/** Without a cluster, only clients on the same machine count as inside. */
+const privateAddress = '127.0.0.1';
+
+/** Name of the listener for Ingress hosts, or null. Key: an IngressPort. */
 export const ingressPortCell: CellKind<string | null> = {
   name: 'ingress-port',
   level: 3,
@@ -26,8 +31,10 @@ export const ingressPortCell: CellKind<string | null> = {
   compute(port, read) {
     const options = read.get(ingressOptions, '');
     const number = options[port as IngressPort];
+    if (number === null) return null;
     const settings = settingsOf(read, String(number));
     if (settings !== null) return settings.https === (port === 'https') ? listenerOf(number, settings.address) : null;
+    if (port === 'private') return listenerOf(number, privateAddress);
     return options.alwaysOpen || isNeeded(read, port === 'https') ? listenerOf(number, '') : null;
   },
 };
@@ -40,21 +47,22 @@ export const portVerifiesClientsCell: CellKind<boolean> = {
   compute: (_, read) => (settingsOf(read, String(read.get(ingressOptions, '').https))?.clientAuth ?? 'none') !== 'none',
 };
 
-/** Key: `http` or `https`. */
+/** Key: an IngressPort. */
 export const ingressListenerCell: CellKind<Output> = {
   name: 'ingress-listener',
   level: 8,
   same: sameOutput,
   compute(port, read) {
-    const { http, https, className, defaultCertificate } = read.get(ingressOptions, '');
-    const number = port === 'https' ? https : http;
+    const options = read.get(ingressOptions, '');
+    const { className, defaultCertificate } = options;
+    const number = options[port as IngressPort];
     const name = read.get(ingressPortCell, port);
     // Ports of a fleet or an HTTPServer already have a listener unit.
     const othersMake = read.get(fleetInput, '') !== null || read.get(portClaims, String(number)) !== null;
-    if (name === null || othersMake) return { units: [], diagnostics: [] };
+    if (number === null || name === null || othersMake) return { units: [], diagnostics: [] };
     const content: ListenerContent = {
       audience: 'default',
-      address: '',
+      address: port === 'private' ? privateAddress : '',
       port: number,
       placement: 'all',
       protocol: port === 'https' ? 'https' : 'http',

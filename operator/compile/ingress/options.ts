@@ -8,6 +8,10 @@ export interface IngressOptions {
   /** Ports for plain HTTP and for TLS. */
   readonly http: number;
   readonly https: number;
+  /** Port of the private gateway, for routes that only clients inside the cluster may use. Null = there is none. */
+  readonly private: number | null;
+  /** DNS name of the Service that leads to the private port; `` if there is none. */
+  readonly privateHost: string;
   /** The TLS port as seen by clients, for redirects. */
   readonly publicHttps: number;
   /** Both ports always listen, so that a new Ingress does not affect others. */
@@ -31,6 +35,8 @@ export interface IngressOptions {
 export const ingressOfFiles: IngressOptions = {
   http: 8080,
   https: 8443,
+  private: null,
+  privateHost: '',
   publicHttps: 8443,
   alwaysOpen: false,
   controller: ingressController,

@@ -47,6 +47,10 @@ spec:
             - --ingress-public-port={{ . }}
             {{- end }}
             - {{ printf "--fleet-ports=%s" (include "easegress.ports.fleet" .) | replace "$(" "$$(" | squote }}
+            {{- if include "easegress.private" . }}
+            - --private-port={{ include "easegress.private.port" . }}
+            - --private-host={{ include "easegress.fullname" . }}-private.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
+            {{- end }}
             - --listen=:{{ .Values.operator.pushPort }}
             - --peer-token-file=/run/easegress/peer/token
             - --names={{ $name }}.{{ $namespace }}.svc,{{ $name }}.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
