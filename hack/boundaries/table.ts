@@ -186,6 +186,7 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: ['operator/nginx', 'proxy/primitives', 'proxy/contract', ...filterSchemas],
     packages: ['zod'],
   },
+  'operator/resources/cron-schedule.ts': { rooms: [], packages: ['croner'] },
   'operator/kubernetes': { rooms: ['operator/resources', 'proxy/process', ...contract] },
   'operator/kubernetes/kubeconfig.ts': {
     rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts'],
