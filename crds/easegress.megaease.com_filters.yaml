@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: filters.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.2.1
+    easegress.megaease.com/bundle-version: 0.3.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -324,6 +324,10 @@ spec:
                     insecureSkipVerify:
                       type: boolean
                       description: Disables the verification of server certificates.
+                function:
+                  type: string
+                  maxLength: 253
+                  description: Name of a FunctionSpec in the namespace of the pipeline.
                 pools:
                   maxItems: 64
                   type: array
@@ -1582,7 +1586,7 @@ spec:
                       type:
                         type: string
                         maxLength: 316
-                        description: 'Type of the condition: Accepted, ResolvedRefs or Programmed.'
+                        description: Type of the condition, such as Accepted, ResolvedRefs or Programmed.
                       status:
                         type: string
                         enum:
@@ -1642,7 +1646,7 @@ spec:
                             type:
                               type: string
                               maxLength: 316
-                              description: 'Type of the condition: Accepted, ResolvedRefs or Programmed.'
+                              description: Type of the condition, such as Accepted, ResolvedRefs or Programmed.
                             status:
                               type: string
                               enum:

@@ -187,6 +187,7 @@ export const rooms: Readonly<Record<string, Room>> = {
     packages: ['zod'],
   },
   'operator/resources/cron-schedule.ts': { rooms: [], packages: ['croner'] },
+  'operator/resources/function-code.ts': { rooms: ['proxy/primitives'], packages: ['@babel/parser', 'lru-cache'] },
   'operator/kubernetes': { rooms: ['operator/resources', 'proxy/process', ...contract] },
   'operator/kubernetes/kubeconfig.ts': {
     rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts'],

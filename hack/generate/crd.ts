@@ -68,8 +68,7 @@ function crd(kind: ResourceKind): Record<string, unknown> {
                   ...structuralSchema(kind.schema, kind.kind, kind.filterFields !== 'open'),
                   description: 'Desired state.',
                 },
-                status:
-                  kind.status === 'classes' ? classStatus : { ...conditionsStatus, description: 'Observed state.' },
+                status: kind.status === 'classes' ? classStatus : conditionsStatus(kind),
               },
             },
           },
@@ -88,8 +87,7 @@ function columns(kind: ResourceKind): unknown[] {
   });
   return [
     ...kind.columns,
-    condition('Accepted'),
-    condition('Programmed'),
+    ...(kind.statusSchema === undefined ? [condition('Accepted'), condition('Programmed')] : []),
     { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' },
   ];
 }
@@ -106,7 +104,7 @@ const conditions: Structural = {
     type: 'object',
     required: ['type', 'status', 'lastTransitionTime', 'reason', 'message'],
     properties: {
-      type: text(316, 'Type of the condition: Accepted, ResolvedRefs or Programmed.'),
+      type: text(316, 'Type of the condition, such as Accepted, ResolvedRefs or Programmed.'),
       status: { type: 'string', enum: ['True', 'False', 'Unknown'], description: 'Whether the condition holds.' },
       reason: text(1024, 'Reason in one word, such as the code of a diagnostic.'),
       message: text(32_768, 'Explanation, with field, value and remedy.'),
@@ -121,7 +119,10 @@ const conditions: Structural = {
   },
 };
 
-const conditionsStatus: Structural = { type: 'object', properties: { conditions } };
+function conditionsStatus({ kind, statusSchema }: ResourceKind): Structural {
+  const own = statusSchema === undefined ? {} : structuralSchema(statusSchema, `${kind}.status`)['properties'];
+  return { type: 'object', properties: { conditions, ...(own as Structural) }, description: 'Observed state.' };
+}
 
 const classStatus: Structural = {
   type: 'object',

@@ -3,6 +3,8 @@
 import { configMapKind } from './config-map.ts';
 import { endpointSliceKind } from './endpoint-slice.ts';
 import { filterKind } from './filter.ts';
+import { functionRevisionKind } from './function-revision.ts';
+import { functionKind } from './function-spec.ts';
 import { globalFilterKind } from './global-filter.ts';
 import { httpServerKind } from './http-server.ts';
 import { ingressClassKind } from './ingress-class.ts';
@@ -20,6 +22,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   pipelineKind,
   filterKind,
   globalFilterKind,
+  functionKind,
   serviceKind,
   endpointSliceKind,
   ingressKind,
@@ -27,6 +30,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   secretKind,
   configMapKind,
   referenceGrantKind,
+  functionRevisionKind,
 ];
 
 /** Kinds that are read from a cluster. */

@@ -29,6 +29,8 @@ export interface ResourceKind {
    * does not write the status.
    */
   readonly status?: 'conditions' | 'classes' | 'addresses';
+  /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
+  readonly statusSchema?: z.ZodObject;
   /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
   /** In a cluster, only read if this feature is enabled. `functions`: only in the namespaces that run functions. */

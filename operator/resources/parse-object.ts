@@ -8,6 +8,7 @@ import { resourceKindsByName } from './index.ts';
 import type { ResourceKind } from './kind.ts';
 import type { RawObject } from './object.ts';
 import { readFields } from './read-fields.ts';
+import { readFunction } from './read-function.ts';
 import { readIngress } from './read-ingress.ts';
 import { readHttpServer } from './read-http-server.ts';
 import { regexpFault } from './regexp-bounds.ts';
@@ -37,26 +38,23 @@ export function parseObject(raw: RawObject, around: Surroundings = { defaultCert
   }
   // A test ensures that TypedKind matches the list of kinds.
   const read = readers[raw.kind as TypedKind] ?? (() => readPlain(kind, raw.spec));
-  const { value, findings } = read(raw.spec, raw.annotations, around);
+  const { value, findings } = read(raw, around);
   return {
     value: value === null ? null : ({ ...raw, spec: value } as unknown as TypedObject),
     diagnostics: toDiagnostics(raw, findings),
   };
 }
 
-type Reader = (
-  spec: Readonly<Record<string, unknown>>,
-  annotations: Readonly<Record<string, string>>,
-  around: Surroundings,
-) => Reading<unknown>;
+type Reader = (raw: RawObject, around: Surroundings) => Reading<unknown>;
 
 /** Readers for kinds that need more than their schema. */
 const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
-  HTTPServer: (spec, _, { defaultCertificate }) => readHttpServer(spec, defaultCertificate),
-  Pipeline: (spec) => readBounded(spec, () => readPipeline(spec, ['spec'])),
-  Filter: (spec) => readBounded(spec, () => readFilterObject(spec, ['spec'])),
-  GlobalFilter: (spec) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
-  Ingress: (spec, annotations, { nginx }) => readIngress(spec, annotations, nginx),
+  HTTPServer: ({ spec }, { defaultCertificate }) => readHttpServer(spec, defaultCertificate),
+  Pipeline: ({ spec }) => readBounded(spec, () => readPipeline(spec, ['spec'])),
+  Filter: ({ spec }) => readBounded(spec, () => readFilterObject(spec, ['spec'])),
+  GlobalFilter: ({ spec }) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
+  FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
+  Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
 };
 
 function readBounded(spec: unknown, read: () => Reading<unknown>): Reading<unknown> {

@@ -4,6 +4,8 @@
 import type { ConfigMapSpec } from './config-map.ts';
 import type { EndpointSliceSpec } from './endpoint-slice.ts';
 import type { FilterSpec } from './filter.ts';
+import type { FunctionRevisionSpec } from './function-revision.ts';
+import type { FunctionSpec } from './function-spec.ts';
 import type { GlobalFilterSpec } from './global-filter.ts';
 import type { HttpServerSpec } from './http-server.ts';
 import type { IngressClassSpec } from './ingress-class.ts';
@@ -19,6 +21,8 @@ interface Specs {
   Pipeline: PipelineSpec;
   Filter: FilterSpec;
   GlobalFilter: GlobalFilterSpec;
+  FunctionSpec: FunctionSpec;
+  ControllerRevision: FunctionRevisionSpec;
   Service: ServiceSpec;
   EndpointSlice: EndpointSliceSpec;
   Ingress: IngressSpec;

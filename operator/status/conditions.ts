@@ -63,6 +63,8 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'PipelineNotFound',
   'PipelineInvalid',
   'GlobalFilterNotFound',
+  'FunctionNotFound',
+  'RevisionNotFound',
   'ValueNotFound',
   'ValueInvalid',
   'ModuleNotAllowed',

@@ -4,6 +4,7 @@
 
 import { poolDiagnostics } from './pool-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
+import { functionDiagnostics } from './function-diagnostics.ts';
 import { nginxDiagnostics } from './nginx-diagnostics.ts';
 import { resilienceDiagnostics } from './resilience-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
@@ -424,6 +425,7 @@ export const diagnosticCodes = {
       'Restrict access as the message says. Once the paths are protected, set `easegress.ingress.kubernetes.io/ignore-foreign: "true"`.',
   },
   ...nginxDiagnostics,
+  ...functionDiagnostics,
   UnknownAnnotation: {
     severity: 'warning',
     title: 'Unknown annotation',

@@ -90,7 +90,8 @@ export function absenceOf(schema: z.ZodType): { optional: boolean; fallback: unk
   let current: z.ZodType | null = schema;
   while (current !== null) {
     if (current instanceof z.ZodDefault) return { optional: true, fallback: current.def.defaultValue };
-    if (current instanceof z.ZodOptional) return { optional: true, fallback: undefined };
+    if (current instanceof z.ZodOptional || current instanceof z.ZodPrefault)
+      return { optional: true, fallback: undefined };
     current = inner(current);
   }
   return { optional: false, fallback: undefined };
@@ -103,7 +104,12 @@ export function unwrap(schema: z.ZodType): z.ZodType {
 }
 
 function inner(schema: z.ZodType): z.ZodType | null {
-  if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodNullable) {
+  if (
+    schema instanceof z.ZodOptional ||
+    schema instanceof z.ZodDefault ||
+    schema instanceof z.ZodPrefault ||
+    schema instanceof z.ZodNullable
+  ) {
     return schema.def.innerType as z.ZodType;
   }
   return null;

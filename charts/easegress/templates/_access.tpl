@@ -17,6 +17,10 @@
 - apiGroups: [easegress.megaease.com]
   resources: [globalfilters]
   verbs: [list, watch]
+# Without this rule, functions are not served.
+- apiGroups: [easegress.megaease.com]
+  resources: [functionspecs]
+  verbs: [list, watch]
 # Without this rule, nothing is served, because services cannot be read.
 - apiGroups: ['']
   resources: [services]
@@ -45,7 +49,7 @@
   verbs: [list, watch]
 # Without this rule, Easegress's objects get no conditions.
 - apiGroups: [easegress.megaease.com]
-  resources: [httpservers/status, pipelines/status, filters/status, globalfilters/status]
+  resources: [httpservers/status, pipelines/status, filters/status, globalfilters/status, functionspecs/status]
   verbs: [patch]
 # Without this rule, Ingresses get no address.
 - apiGroups: [networking.k8s.io]
@@ -168,7 +172,7 @@
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]
-  resources: [httpservers, pipelines, filters, globalfilters]
+  resources: [httpservers, pipelines, filters, globalfilters, functionspecs]
   operations: [CREATE, UPDATE]
   scope: Namespaced
 - apiGroups: [networking.k8s.io]

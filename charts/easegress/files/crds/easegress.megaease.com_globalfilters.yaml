@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: globalfilters.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.2.1
+    easegress.megaease.com/bundle-version: 0.3.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -634,7 +634,7 @@ spec:
                       type:
                         type: string
                         maxLength: 316
-                        description: 'Type of the condition: Accepted, ResolvedRefs or Programmed.'
+                        description: Type of the condition, such as Accepted, ResolvedRefs or Programmed.
                       status:
                         type: string
                         enum:
@@ -694,7 +694,7 @@ spec:
                             type:
                               type: string
                               maxLength: 316
-                              description: 'Type of the condition: Accepted, ResolvedRefs or Programmed.'
+                              description: Type of the condition, such as Accepted, ResolvedRefs or Programmed.
                             status:
                               type: string
                               enum:

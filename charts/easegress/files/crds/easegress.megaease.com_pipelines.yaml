@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: pipelines.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.2.1
+    easegress.megaease.com/bundle-version: 0.3.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -343,7 +343,7 @@ spec:
                       type:
                         type: string
                         maxLength: 316
-                        description: 'Type of the condition: Accepted, ResolvedRefs or Programmed.'
+                        description: Type of the condition, such as Accepted, ResolvedRefs or Programmed.
                       status:
                         type: string
                         enum:
@@ -403,7 +403,7 @@ spec:
                             type:
                               type: string
                               maxLength: 316
-                              description: 'Type of the condition: Accepted, ResolvedRefs or Programmed.'
+                              description: Type of the condition, such as Accepted, ResolvedRefs or Programmed.
                             status:
                               type: string
                               enum:

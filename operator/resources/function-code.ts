@@ -1,0 +1,113 @@
+// Checks the code of an inline function without running it: its syntax, whether Node.js can run its TypeScript by removing
+// the types, its default export, and its imports. Runners report everything else when they load the code.
+
+import { Script } from 'node:vm';
+import { parse } from '@babel/parser';
+import { isBuiltin } from 'node:module';
+import { LRUCache } from 'lru-cache';
+import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
+
+/** Returns the first problem, starting with its line and column, or ``. */
+export function codeFault(code: string): string {
+  const key = shortDigest(code);
+  let fault = known.get(key);
+  if (fault === undefined) {
+    fault = withinTime(() => faultOf(code));
+    known.set(key, fault);
+  }
+  return fault;
+}
+
+/** The webhook, compile and the leader all ask about the same code. */
+const known = new LRUCache<string, string>({ max: 10_000 });
+
+const call = new Script('check()');
+const mostMs = 2000;
+
+/** TypeScript is parsed with backtracking, so some nested code takes exponential time. Such code is left to the runner. */
+function withinTime(check: () => string): string {
+  try {
+    return String(call.runInNewContext({ check }, { timeout: mostMs }));
+  } catch (error) {
+    if ((error as { code?: unknown }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return '';
+    throw error;
+  }
+}
+
+interface Position {
+  readonly line: number;
+  /** From 0. */
+  readonly column: number;
+}
+
+type Program = ReturnType<typeof parse>['program'];
+
+function faultOf(code: string): string {
+  try {
+    const { program } = parse(code, { sourceType: 'module', plugins: ['typescript'], attachComment: false });
+    return unsupported(program) || (hasDefaultExport(program) ? '' : noExport);
+  } catch (error) {
+    if (error instanceof RangeError) return 'the code is nested too deeply; simplify it';
+    if (!(error instanceof SyntaxError) || !('loc' in error)) throw error;
+    const reason = error.message
+      .replace(/\.? \(\d+:\d+\)$/, '')
+      .replace(/^This experimental syntax.*/s, 'Unsupported syntax');
+    // The parser gives each of its errors a position.
+    return at(error.loc as Position, reason.slice(0, 200));
+  }
+}
+
+const noExport =
+  "the code has no default export; write `export default async (request, context) => new Response('hi')`";
+
+function at({ line, column }: Position, problem: string): string {
+  return `line ${line}, column ${column + 1}: ${problem}`;
+}
+
+function hasDefaultExport({ body }: Program): boolean {
+  return body.some(
+    (statement) =>
+      statement.type === 'ExportDefaultDeclaration' ||
+      (statement.type === 'ExportNamedDeclaration' &&
+        statement.specifiers.some(
+          ({ exported }) => ('name' in exported ? exported.name : exported.value) === 'default',
+        )),
+  );
+}
+
+interface SyntaxNode {
+  readonly type?: string;
+  readonly loc?: { readonly start: Position };
+  readonly declare?: boolean;
+  readonly importKind?: string;
+  readonly exportKind?: string;
+  readonly source?: { readonly value?: unknown } | null;
+}
+
+/** TypeScript that has to be compiled, because it is more than types. */
+const notErasable: Readonly<Record<string, string>> = {
+  TSEnumDeclaration: '`enum` is not supported; use an object with `as const`',
+  TSParameterProperty: 'parameter properties are not supported; declare the field in the class',
+  TSTypeAssertion: '`<Type>value` is not supported; write `value as Type`',
+  TSExportAssignment: '`export =` is not supported; write `export default`',
+};
+
+function unsupported(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return '';
+  const node: SyntaxNode = value;
+  if (node.declare === true) return '';
+  const problem = notErasable[node.type ?? ''] ?? importProblem(node);
+  if (problem !== '' && node.loc !== undefined) return at(node.loc.start, problem);
+  for (const [key, member] of Object.entries(value)) {
+    const found = key === 'loc' ? '' : unsupported(member);
+    if (found !== '') return found;
+  }
+  return '';
+}
+
+function importProblem({ type = '', source, importKind, exportKind }: SyntaxNode): string {
+  const name = source?.value;
+  if (!type.endsWith('Declaration') || typeof name !== 'string' || isBuiltin(name)) return '';
+  if (importKind === 'type' || exportKind === 'type') return '';
+  return `${JSON.stringify(name.slice(0, 80))} cannot be imported, because a function is a single file; bundle it into the code, or use \`runtime: container\``;
+}

@@ -1,0 +1,49 @@
+// The part of the catalogue (diagnostics.ts) about functions.
+
+export const functionDiagnostics = {
+  InvalidSource: {
+    severity: 'error',
+    title: 'Invalid code',
+    cause:
+      'The code of an inline function has a syntax error, no default export, or an import that is not available. The previous revision keeps serving.',
+    remedy: 'Correct the code at the line and column that the message names. They count from the start of the code.',
+  },
+  InvalidScale: {
+    severity: 'error',
+    title: 'Invalid scaling',
+    cause: 'The fields of `scale` contradict each other or the runtime. The function answers 503.',
+    remedy: 'Change the field as the message says.',
+  },
+  FunctionFieldIgnored: {
+    severity: 'warning',
+    title: 'Field has no effect for this runtime',
+    cause: 'The field belongs to another `runtime` than that of the function.',
+    remedy: 'Remove the field, or create the function with the other runtime.',
+  },
+  UnsupportedRuntime: {
+    severity: 'error',
+    title: 'Runtime is not enabled',
+    cause:
+      'Functions are not enabled for this namespace or runtime, or the function needs a cluster and runs from a folder. It gets no route.',
+    remedy: 'Ask the administrator to set the values of the chart that the message names.',
+  },
+  RouteConflict: {
+    severity: 'error',
+    title: 'Route is taken',
+    cause: 'An older function or Ingress has the same host and path, and gets the requests.',
+    remedy: 'Use another host, path or method. The function takes over as soon as the route is free.',
+  },
+  FunctionNotFound: {
+    severity: 'error',
+    title: 'Function not found',
+    cause:
+      'A filter names a FunctionSpec that does not exist in its namespace, or that cannot run. The pipeline answers 503.',
+    remedy: 'Create or correct the function, or correct the name.',
+  },
+  RevisionNotFound: {
+    severity: 'error',
+    title: 'Revision not found',
+    cause: '`traffic` names a revision that does not exist. Its share of the requests goes to the latest revision.',
+    remedy: 'Name one of the revisions that the message lists.',
+  },
+} as const;
