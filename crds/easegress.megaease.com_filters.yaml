@@ -123,7 +123,7 @@ spec:
                   format: int32
                 supportCORSRequest:
                   type: boolean
-                  description: Accepted for compatibility with Easegress 2.0. All cross-origin requests are handled, whatever it says.
+                  description: 'Accepted for compatibility with Easegress 2.0. It has no effect: all cross-origin requests are handled.'
                 module:
                   description: Path of a TypeScript or JavaScript file, relative to the manifest, or `valueFrom` with a ConfigMap. Its default export is the filter.
                   x-kubernetes-preserve-unknown-fields: true
@@ -1364,7 +1364,7 @@ spec:
                         type: string
                         maxLength: 16384
                         description: Text to write instead. It may have variables.
-                  description: If several texts start at the same place, the first one counts.
+                  description: If several texts start at the same place, the first one wins.
                   x-kubernetes-list-type: atomic
                 once:
                   type: boolean
@@ -1401,7 +1401,7 @@ spec:
                       description: 'Signature algorithm of the tokens. Default for `jwks` and `jwksUrl`: any that fits the key.'
                       maxLength: 1024
                     secret:
-                      description: Shared secret for HS256, HS384 and HS512, in hex. A value from elsewhere is not in hex, but the secret itself.
+                      description: Shared secret for HS256, HS384 and HS512, in hex. A value from `valueFrom` is the secret itself, not hex.
                       x-kubernetes-preserve-unknown-fields: true
                     publicKey:
                       description: Public key or certificate for the other algorithms, as PEM or hex-encoded PEM.

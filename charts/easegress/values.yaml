@@ -55,7 +55,7 @@ ingressClass:
 nginxClass:
   # Also serve the Ingresses of this class, whether or not its IngressClass exists.
   enabled: false
-  # Name of the class, or several with commas: nginx,gitlab-nginx. All are served at the same address.
+  # Name of the class, or several, comma-separated: nginx,gitlab-nginx. All are served at the same address.
   name: nginx
   # Count Ingresses without a class as part of it, like --watch-ingress-without-class.
   classless: false
@@ -310,7 +310,7 @@ proxy:
   # CIDRs of Pods and Services, if the cluster gives them public addresses. With tenancy strict, server URLs do not lead
   # there, nor to private addresses.
   clusterNetworks: []
-  # Seconds after SIGTERM in which connections are still accepted, because nodes learn late that a Pod stops.
+  # Seconds after SIGTERM in which connections are still accepted, because nodes take a while to learn that a Pod is stopping.
   graceSeconds: 10
   # Seconds after that in which requests may finish. terminationGracePeriodSeconds of the Pod is the sum of both plus 5.
   deadlineSeconds: 30

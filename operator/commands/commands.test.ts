@@ -172,12 +172,12 @@ describe('who serves an object of another class', () => {
     [
       'the field, whatever the annotation says',
       nginx('') + ingress('a', legacy('easegress'), 'ingressClassName: nginx,'),
-      `IngressClass nginx is of the controller "k8s.io/ingress-nginx" and takes precedence over the annotation kubernetes.io/ingress.class; ${right}`,
+      `IngressClass nginx belongs to the controller "k8s.io/ingress-nginx" and takes precedence over the annotation kubernetes.io/ingress.class; ${right}`,
     ],
     [
       'the default class',
       nginx("ingressclass.kubernetes.io/is-default-class: 'true'") + ingress('a', '', ''),
-      `it names no class, and the default IngressClass nginx is of the controller "k8s.io/ingress-nginx"; ${right}`,
+      `it names no class, and the default IngressClass nginx belongs to the controller "k8s.io/ingress-nginx"; ${right}`,
     ],
   ])('is told by validate, status and explain: %s', async (_, text, reason) => {
     const validated = await run('validate', ['-f', '-'], text);
@@ -220,7 +220,7 @@ describe('easegress status', () => {
     expect(out).toContain(
       'HTTPServer default/spelt: not served here: `className` is "easegres"; set `className: easegress` to have it served here',
     );
-    expect(out).toContain('Ingress default/theirs: not served here: IngressClass nginx is of the controller');
+    expect(out).toContain('Ingress default/theirs: not served here: IngressClass nginx belongs to the controller');
     expect(code).toBe(0);
   });
 
@@ -382,7 +382,7 @@ describe('easegress explain', () => {
         'objects that name the host',
         '  HTTPServer default/spelt: not served here: `className` is "easegres"; set `className: easegress` to have it served here',
         '  error: -:12: HTTPServer default/wrong: spec.port: `port` is 99999; expected a whole number from 0 to 65535 [InvalidField]',
-        '  Ingress default/theirs: not served here: IngressClass nginx is of the controller "k8s.io/ingress-nginx"; set `ingressClassName: easegress` to have it served here',
+        '  Ingress default/theirs: not served here: IngressClass nginx belongs to the controller "k8s.io/ingress-nginx"; set `ingressClassName: easegress` to have it served here',
         '  Ingress default/wild: not served here: the annotation kubernetes.io/ingress.class says "traefik"; set `ingressClassName: easegress` to have it served here',
       ].join('\n'),
     );

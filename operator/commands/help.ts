@@ -40,7 +40,7 @@ connected proxy has not confirmed, 2 for incorrect usage.
 ${describeFlags(purgeSettings, { first: purgeSelectors })}`,
   migrate: page(
     'migrate nginx [-f PATH …]',
-    'Shows which Ingresses of ingress-nginx work here as they are, which differ, and which would be closed. It changes nothing.\nExit code 1 unless all of them can move, or if a global option that protects cannot be carried over.\n',
+    'Shows which Ingresses of ingress-nginx work here as they are, which differ, and which would answer 503. It changes nothing.\nExit code 1 unless all of them can move, or if a global option that protects cannot be carried over.\n',
     describeFlags(z.strictObject(migrateFields), { first: [places] }),
   ),
   compare: page(

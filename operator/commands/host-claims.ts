@@ -29,7 +29,7 @@ export function claimsOf(host: string, input: Input, { findings, units, statuses
     const listeners = refused === true ? undefined : served.get(keyOf(object));
     if (listeners !== undefined) return [`${title}: served on ${[...listeners].join(', ')}`];
     const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
-    return told.length > 0 ? findingLines(told) : [`${title}: nothing is made of it`];
+    return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
   });
 }
 

@@ -19,7 +19,9 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
   const right = `set \`ingressClassName: ${ingress.className}\` to have it served here`;
   const ofAnother = ({ name, spec }: RawObject): string | null => {
     const { controller } = spec;
-    return controller === ingress.controller ? null : `IngressClass ${name} is of the controller ${quoted(controller)}`;
+    return controller === ingress.controller
+      ? null
+      : `IngressClass ${name} belongs to the controller ${quoted(controller)}`;
   };
 
   const ofIngress = ({ spec, annotations }: RawObject): string | null => {

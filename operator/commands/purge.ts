@@ -128,7 +128,7 @@ async function purgeLocally(
   const answer = parseJson(localAnswer, await response.text());
   if (answer === undefined) {
     throw new Error(
-      `${url.host} takes no purges (status ${response.status}); use the debug port of the operator, or omit --debug for a cluster`,
+      `${url.host} does not accept purges (status ${response.status}); use the debug port of the operator, or omit --debug for a cluster`,
     );
   }
   if ('error' in answer) throw new Error(answer.error);

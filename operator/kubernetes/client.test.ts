@@ -107,7 +107,7 @@ describe('a request to the API server', () => {
       client.reach.failed(new Error('gone'));
       client.reach.lost();
       expect(await client.request({ path: '/' })).toEqual({ ok: true });
-      await expect(watch).rejects.toThrow('silent while the API server was away');
+      await expect(watch).rejects.toThrow('silent while the API server was unreachable');
     };
     await asking([json, silent, json], ask, undefined, clock);
   });

@@ -90,7 +90,7 @@ class Client implements ApiClient {
     this.base = new URL(cluster.server);
     // Connections opened before the silence may be dead without ever reporting it.
     this.reach.onSilence((since, outage) => {
-      const error = new AnswerError('the connection was silent while the API server was away');
+      const error = new AnswerError('the connection was silent while the API server was unreachable');
       this.flights.lose(since, error, outage);
       if (this.agents !== null) dropIdle(this.agents.kept);
     });
@@ -291,7 +291,7 @@ async function refusal(status: number, response: IncomingMessage): Promise<ApiEr
   let length = 0;
   await drain(response, (chunk) => {
     length += chunk.length;
-    if (length > longestComplaint) throw new AnswerError('the refusal is too long');
+    if (length > longestComplaint) throw new AnswerError('the error response is too long');
     text += chunk.toString('utf8');
   }).catch(() => undefined); // the status says enough
   const seconds = Number(response.headers['retry-after']);

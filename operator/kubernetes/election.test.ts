@@ -264,7 +264,7 @@ describe('an election', () => {
     await election.looked;
     await candidates.pass(10_000);
     expect(candidates.logged).toEqual([
-      'the Lease here/leader cannot be had: not allowed (403): leases is forbidden; ' +
+      'the Lease here/leader cannot be acquired: not allowed (403): leases is forbidden; ' +
         'grant `get, create and update` on leases.coordination.k8s.io in namespace here',
     ]);
   });

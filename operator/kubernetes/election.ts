@@ -147,7 +147,7 @@ class LeaseElection implements Election {
     const held = this.mayWrite() ? this.stored : null;
     this.ended.abort();
     await this.running;
-    this.stepDown('this process ends');
+    this.stepDown('this process is shutting down');
     if (held !== null) await this.release();
   }
 
@@ -188,7 +188,7 @@ class LeaseElection implements Election {
     const begun = clock.now();
     const resigned = begun < this.resignedUntil;
     if (this.leading && resigned) {
-      this.stepDown('another replica may be better');
+      this.stepDown('handing over to another replica');
       return this.release();
     }
     if (this.leading && this.stored !== null && (await this.renewKnown(this.stored, begun, signal))) return;
@@ -322,7 +322,7 @@ class LeaseElection implements Election {
 
   private lineOf({ kind, message }: Trouble): string {
     const { namespace, name } = this.options.place;
-    const line = `the Lease ${namespace}/${name} cannot be had: ${message}`;
+    const line = `the Lease ${namespace}/${name} cannot be acquired: ${message}`;
     if (kind !== 'forbidden') return line;
     return `${line}; grant \`get, create and update\` on leases.coordination.k8s.io in namespace ${namespace}`;
   }

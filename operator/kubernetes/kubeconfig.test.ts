@@ -197,7 +197,7 @@ describe('a kubeconfig', () => {
   it('is passed over when it is not there and there are others, as kubectl does', async () => {
     const there = await config({ token: 't' });
     expect(await open(`${join(dir, 'none')}:${there}`)).toMatchObject({ server: 'https://10.0.0.1:6443' });
-    await expect(open(`${join(dir, 'none')}:${join(dir, 'neither')}`)).rejects.toThrow('no kubeconfig is at');
+    await expect(open(`${join(dir, 'none')}:${join(dir, 'neither')}`)).rejects.toThrow('there is no kubeconfig at');
   });
 });
 

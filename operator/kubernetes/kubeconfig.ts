@@ -54,7 +54,7 @@ async function clusterIn(paths: string, now: () => number, choice: KubeconfigCho
   const absent: string[] = [];
   for (const path of several) if (!(await readInto(config, path, several.length > 1))) absent.push(path);
   if (absent.length === several.length) {
-    throw new EmptyKubeconfigError(`no kubeconfig is at ${several.join(', ') || "''"}`);
+    throw new EmptyKubeconfigError(`there is no kubeconfig at ${several.join(', ') || "''"}`);
   }
   if (config.clusters.size + config.users.size + config.contexts.size === 0 && config.current === '') {
     throw new EmptyKubeconfigError('the kubeconfig is empty');

@@ -314,7 +314,7 @@ export class ListWatch<T> implements Disposable {
         // An API server sends no bookmarks of a kind of which it has seen no event since it was started, so silence proves
         // nothing. The next watch tells what a dead connection kept back.
         this.doubtful = true;
-        throw new AnswerError(`nothing came for ${stallMs / 1000} s`, { cause: error });
+        throw new AnswerError(`no data for ${stallMs / 1000} s`, { cause: error });
       }
       if (isRefusal(error) && ++this.refusedWatches >= watchesUntilList) this.version = '';
       throw error;
@@ -325,7 +325,7 @@ export class ListWatch<T> implements Disposable {
     // After a normal end the next watch starts immediately. A watch that ends right away counts as a failure.
     if (!heard && clock.now() - begun < steadyMs) {
       if (++this.refusedWatches >= watchesUntilList) this.version = '';
-      throw new AnswerError('the watch ended at once');
+      throw new AnswerError('the watch ended immediately');
     }
     this.tellTrouble(null);
   }
@@ -447,7 +447,7 @@ function isRefusal(error: unknown): boolean {
 
 class DisorderError extends MalformedError {
   constructor() {
-    super('events of the watch came in another order than they happened');
+    super('watch events arrived out of order');
   }
 }
 

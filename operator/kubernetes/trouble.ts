@@ -13,7 +13,7 @@ export function troubleOf(error: unknown): Trouble {
   if (error instanceof ApiError) {
     if (error.status === 404) return { kind: 'absent', message: 'the API server does not know the kind (404)' };
     if (error.status === 403) return { kind: 'forbidden', message: `not allowed (403): ${error.message}` };
-    if (error.status === 401) return { kind: 'unauthorized', message: 'the API server does not know our token (401)' };
+    if (error.status === 401) return { kind: 'unauthorized', message: 'the API server rejects our token (401)' };
     const kind = error.status >= 500 ? 'unreachable' : 'failed';
     return { kind, message: `the API server answers ${error.status}: ${error.message}` };
   }

@@ -182,7 +182,7 @@ class PeerLink {
 
   sayBye(): void {
     if (this.state === 'open' || this.state === 'full') this.send({ type: 'bye' });
-    this.end('this replica ends');
+    this.end('this replica is shutting down');
   }
 
   end(reason: string): void {

@@ -39,10 +39,7 @@ describe('complaints about strangers', () => {
   });
 
   it.each([
-    [
-      { code: 'ECONNRESET', message: 'read ECONNRESET' },
-      'the peer closed the connection before the handshake was over',
-    ],
+    [{ code: 'ECONNRESET', message: 'read ECONNRESET' }, 'the peer closed the connection during the handshake'],
     [{ code: 'ERR_SSL_HTTP_REQUEST', message: '80:error:…' }, 'the peer sends plain HTTP to a TLS port'],
     [{ code: 'ERR_SSL_X', reason: 'no shared cipher', message: '80:error:…' }, 'no shared cipher'],
     [{ message: `a\n${'b'.repeat(200)}` }, `a ${'b'.repeat(118)}`],

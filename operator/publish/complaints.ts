@@ -55,8 +55,8 @@ export class Complaints {
 /** A short reason for a failed TLS handshake, without a stack trace. */
 export function handshakeReason(error: Error): string {
   const { code = '', reason } = error as { code?: string; reason?: unknown };
-  if (code === 'ECONNRESET' || code === 'EPIPE') return 'the peer closed the connection before the handshake was over';
-  if (code === 'ERR_TLS_HANDSHAKE_TIMEOUT') return 'no handshake came in time';
+  if (code === 'ECONNRESET' || code === 'EPIPE') return 'the peer closed the connection during the handshake';
+  if (code === 'ERR_TLS_HANDSHAKE_TIMEOUT') return 'the handshake timed out';
   if (code === 'ERR_SSL_HTTP_REQUEST') return 'the peer sends plain HTTP to a TLS port';
   const text = typeof reason === 'string' && reason !== '' ? reason : error.message;
   return text.replace(/\s+/g, ' ').slice(0, 120);

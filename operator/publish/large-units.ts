@@ -29,7 +29,7 @@ export function tooLargeFor(compiled: CompiledUnit, minor: number): Diagnostic |
   if (!isLarge(compiled) || minor >= largeUnitsSince) return null;
   const { unit, bytes } = compiled;
   const message =
-    `the compiled ${unit.kind} has ${bytes} bytes; this proxy is of an older version, which takes ${maxUnitBytes} at ` +
+    `the compiled ${unit.kind} has ${bytes} bytes; this proxy has an older version, which accepts ${maxUnitBytes} at ` +
     'most; upgrade the proxy';
   return diagnostic('UnsupportedByProxy', unit.origins[0] ?? { kind: '', namespace: '', name: '' }, '', message);
 }

@@ -46,7 +46,7 @@ export class PodSeats<S extends Seated> {
       if (seats.size <= this.bounds.perPod) return;
       this.displaced++;
       seats.delete(oldest);
-      oldest.end('a newer session of this Pod took its place');
+      oldest.end('replaced by a newer session of this Pod');
     }
   }
 

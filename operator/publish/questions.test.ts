@@ -35,7 +35,7 @@ describe('a question to all proxies', () => {
     client.hello({ protocol: { major: 1, minor: fleetSince - 1 } });
     await client.next('commit');
     const [row] = await operator.sessions.askAll('figures', null, 10_000);
-    expect(row).toMatchObject({ value: null, error: 'this proxy is of an older version; upgrade it' });
+    expect(row).toMatchObject({ value: null, error: 'this proxy has an older version; upgrade it' });
     expect(client.messages.some(({ type }) => type === 'ask')).toBe(false);
   });
 });

@@ -33,7 +33,7 @@ export class Questions {
   /** Resolves with unvalidated JSON. */
   ask(question: string, input: unknown, ms: number): Promise<unknown> {
     const { clock, send, minor } = this.kit;
-    if (minor() < fleetSince) return Promise.reject(new Error('this proxy is of an older version; upgrade it'));
+    if (minor() < fleetSince) return Promise.reject(new Error('this proxy has an older version; upgrade it'));
     if (this.waiting.size >= mostQuestions) {
       this.refused++;
       return Promise.reject(new Error(`the proxy has not answered ${mostQuestions} earlier questions yet`));

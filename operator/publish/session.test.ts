@@ -269,13 +269,17 @@ describe('a session', () => {
 
   it.each<[string, VerifiedIdentity | null, string]>([
     ['that is refused', null, 'token refused'],
-    ['of another name', { ...identity, name: 'q' }, 'the new token is of another identity'],
+    ['of another name', { ...identity, name: 'q' }, 'the new token belongs to another identity'],
     [
       'of another Pod of that name',
       { ...identity, pod: { namespace: 'n', name: 'p', uid: 'u' } },
-      'the new token is of another identity',
+      'the new token belongs to another identity',
     ],
-    ['of other audiences', { ...identity, audiences: ['default', 'more'] }, 'the new token is of another identity'],
+    [
+      'of other audiences',
+      { ...identity, audiences: ['default', 'more'] },
+      'the new token belongs to another identity',
+    ],
   ])('ends at a token %s', async (_, answer, reason) => {
     const { session, sent, hello } = world(identity, () => Promise.resolve(answer));
     hello();

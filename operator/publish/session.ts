@@ -342,7 +342,7 @@ export class Session {
     try {
       const identity = await this.kit.renew(token);
       if (identity === null) return this.end('token refused');
-      if (!sameIdentity(identity, this.identity)) return this.end('the new token is of another identity');
+      if (!sameIdentity(identity, this.identity)) return this.end('the new token belongs to another identity');
       if (this.phase !== 'closed') this.expire(identity);
     } catch (error) {
       // Verification was inconclusive, so the current identity stays valid until it expires.

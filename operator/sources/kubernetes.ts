@@ -408,8 +408,8 @@ function lineOf({ kind, namespace }: Watched, trouble: Trouble | null): string {
     forbidden: `grant \`${verbs}\` on ${what} to the operator's ServiceAccount${without}`,
     absent: `install the CRD ${kind.plural}${group}`,
     unauthorized: 'check the token or the kubeconfig',
-    failed: 'it is tried again',
-    unreachable: 'it is tried again',
+    failed: 'retrying',
+    unreachable: 'retrying',
   };
   if (trouble === null) return `${what} are being listed`;
   return `${what} cannot be read: ${trouble.message}; ${remedies[trouble.kind]}`;

@@ -45,7 +45,7 @@ it('a default certificate that is missing, spoilt or over is told once each, and
     mended,
     `${fault} | has no \`tls.key\``,
     mended,
-    expect.stringMatching(/ended on \d{4}-/),
+    expect.stringMatching(/expired on \d{4}-/),
     `${fault} | does not exist`,
   ]);
 });

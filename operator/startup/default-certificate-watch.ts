@@ -36,7 +36,7 @@ export function watchDefaultCertificate(secret: string, kit: CertificateWatchKit
     seen = now;
     const over = judged.fault === null && judged.notAfter <= wallClock();
     const fault = over
-      ? `ended on ${new Date(judged.notAfter).toISOString()}; put a new certificate into it`
+      ? `expired on ${new Date(judged.notAfter).toISOString()}; put a new certificate into it`
       : judged.fault;
     if (fault === told) return;
     told = fault;

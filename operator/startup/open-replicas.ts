@@ -72,7 +72,7 @@ export function openYielding(
   { sessions, run }: { readonly sessions: Sessions; readonly run: AsyncDisposableStack },
 ): () => boolean {
   if (elected === null) return () => false;
-  const endSessions = (): void => sessions.end('this replica hears nothing from the API server; another may');
+  const endSessions = (): void => sessions.end('the watches of this replica have stalled; try another replica');
   const yielding = run.use(yieldWhenStalled({ ...elected, stalled, endSessions, clock: systemClock }));
   return () => yielding.yields;
 }

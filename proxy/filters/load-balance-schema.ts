@@ -38,7 +38,7 @@ const stickySessionSchema = z.strictObject({
   lbCookieHttpOnly: flag('Hides that cookie from scripts. Default: true.').optional(),
   lbCookieRefresh: flag('Renews that cookie with every response in `DurationBased` mode. Default: true.').optional(),
   changeOnFailure: flag(
-    'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.',
+    'Moves a session permanently when its server fails. With false it returns once the server is back. Default: true.',
   ).optional(),
   rebalance: flag('Moves a fair share of the existing sessions to servers that join. Default: false.').optional(),
 });
@@ -61,7 +61,7 @@ export const loadBalanceSchema = z
     stickySession: stickySessionSchema.meta({ description: 'Keeps each client on the same server.' }).optional(),
     healthCheck: healthCheckSchema
       .pick({ interval: true, timeout: true, fails: true, passes: true, pass: true, path: true })
-      .meta({ description: 'Older place of the `healthCheck` of the pool, which takes precedence.' })
+      .meta({ description: 'Older location of the `healthCheck` of the pool. The one in the pool takes precedence.' })
       .optional(),
   })
   .meta({ description: 'Load balancing between the servers.' });

@@ -48,7 +48,7 @@ export class Pools<P extends Pick<CompiledPool, 'takes'>> {
 
   constructor(pools: readonly P[]) {
     const main = pools.find((pool) => pool.takes === null);
-    if (main === undefined) throw new Error('no pool is without `filter`');
+    if (main === undefined) throw new Error('every pool has a `filter`');
     this.main = main;
     this.candidates = pools.length === 1 ? none : pools.filter((pool) => pool.takes !== null);
   }

@@ -195,7 +195,9 @@ describe('abuse', () => {
     );
     client.socket.resume();
     await isTold(client, errorCode.enhanceYourCalm);
-    expect(kit.refused.map(({ message }) => message)).toEqual(['ENHANCE_YOUR_CALM: nothing is read']);
+    expect(kit.refused.map(({ message }) => message)).toEqual([
+      'ENHANCE_YOUR_CALM: the peer does not read its replies',
+    ]);
     await othersAreServed();
   });
 

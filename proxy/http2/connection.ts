@@ -213,7 +213,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
 
   countReply(): void {
     this.idle();
-    if (++this.replies > maxReplies) this.calm('nothing is read');
+    if (++this.replies > maxReplies) this.calm('the peer does not read its replies');
   }
 
   calm(text: string): void {

@@ -15,7 +15,7 @@ export interface HashQuestion {
 
 export function runHashThread(): void {
   const port = parentPort;
-  if (port === null) throw new Error('a thread for hashes is started by a data thread only');
+  if (port === null) throw new Error('only a data thread can start a hashing thread');
   // On Linux this is for the calling thread alone: traffic goes first.
   if (process.platform === 'linux') setPriority(10);
   port.on('message', ({ password, stored }: HashQuestion) => port.postMessage(isPassword(password, stored)));

@@ -63,7 +63,7 @@ describe('what a filter fetches in the background', () => {
     }
     // The fake clock's random is 0.5, which makes three quarters of 1, 2, 4 … 60 s.
     expect(waits).toEqual([750, 1500, 3000, 6000, 12_000, 24_000, 45_000, 45_000, 45_000]);
-    expect(fetching.warnings).toEqual(Array(2).fill('cannot fetch what a filter needs; trying again: refused'));
+    expect(fetching.warnings).toEqual(Array(2).fill('a background fetch of a filter failed; retrying: refused'));
     await fetching.answer('keys');
     expect(fetching.latest?.value).toBe('keys');
     expect(fetching.kit.clock.pending).toBe(0);
@@ -77,7 +77,7 @@ describe('what a filter fetches in the background', () => {
     fetching.kit.clock.advance(10_000);
     await settled();
     expect(fetching.calls.map(({ signal }) => signal.aborted)).toEqual([false, true]);
-    expect(fetching.warnings).toEqual(['cannot fetch what a filter needs; trying again: no result within 10 s']);
+    expect(fetching.warnings).toEqual(['a background fetch of a filter failed; retrying: no result within 10 s']);
     expect(fetching.latest?.value).toBe('first');
     fetching.kit.clock.advance(1000);
     await fetching.answer('second');

@@ -104,7 +104,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private failed(error: unknown): void {
     if (this.ended) return;
     const { now, random } = this.kit;
-    this.warning.tell('cannot fetch what a filter needs; trying again', error, now());
+    this.warning.tell('a background fetch of a filter failed; retrying', error, now());
     const longest = Math.min(longestBackOffMs, firstBackOffMs * 2 ** this.failures++);
     this.again(longest * (0.5 + random() / 2));
   }

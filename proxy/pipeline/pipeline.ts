@@ -16,7 +16,7 @@ export type { PipelineInstance } from './instance.ts';
 /** As `preparePipeline`, for filters that are ready at once. */
 export function buildPipeline(unit: Unit<'pipeline'>, kit: PipelineKit): PipelineInstance {
   const built = preparePipeline(unit, kit);
-  if (built instanceof Promise) throw new Error(`${unit.name} has a filter that takes a while to prepare`);
+  if (built instanceof Promise) throw new Error(`${unit.name} has a filter that must be prepared asynchronously`);
   return built;
 }
 

@@ -15,7 +15,7 @@ const keyReference = (kind: string) =>
     .strictObject({
       name: requiredText(`Name of the ${kind}.`, 253),
       key: requiredText('Key in its data.', 253),
-      namespace: text('Its namespace. Any namespace but that of the object needs a ReferenceGrant.', 253).optional(),
+      namespace: text('Its namespace. Another namespace needs a ReferenceGrant there.', 253).optional(),
     })
     .optional();
 

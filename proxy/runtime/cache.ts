@@ -44,7 +44,7 @@ export function manageCache(
   });
   return setInterval(() => {
     if (!cache.adapt(usedMemory)) return;
-    log.warn({ bytes: cache.capacity }, 'memory is short; shrinking the cache');
+    log.warn({ bytes: cache.capacity }, 'memory is low; shrinking the cache');
     // Shared memory is only freed when every thread has collected its reference to it.
     runtime.threads.post({ type: 'cacheSegments', segments: cache.memory.segments });
     trimHeap();
@@ -61,7 +61,7 @@ function* statesOf(cache: CacheManager, usage: readonly Usage[]): Iterable<LiveS
   const common = { kind: 'cache', subject: 'cache' };
   const capacity = sizeText(cache.capacity);
   if (cache.isShrunk) {
-    const reason = `memory is short, so it holds only ${capacity}; raise the memory limit or lower --cache-size`;
+    const reason = `memory is low, so it holds only ${capacity}; raise the memory limit or lower --cache-size`;
     yield { ...common, unit: '', state: 'reduced', degraded: true, reason };
   }
   for (const { unit, responses, bytes } of usage) {

@@ -211,7 +211,7 @@ export function registerStreamMetrics(
   metrics.counter(
     {
       name: 'easegress_proxy_large_units_received_bytes_total',
-      help: 'Content of large units received from operators. Resumed: bytes that an interrupted connection had left.',
+      help: 'Content of large units received from operators. Resumed: bytes kept from an interrupted connection.',
     },
     () => {
       const { received, resumed } = source.status().large;

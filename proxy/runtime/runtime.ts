@@ -237,7 +237,7 @@ class MainRuntime implements Runtime {
     const { connections, requests, tunnels } = await this.threads.drain(graceMs, deadlineMs);
     const fields = { cutConnections: connections, cutRequests: requests, cutTunnels: tunnels };
     if (requests + tunnels === 0) this.kit.log.info(fields, 'proxy has drained');
-    else this.kit.log.warn(fields, 'proxy has drained; the deadline cut requests that were still in progress');
+    else this.kit.log.warn(fields, 'proxy has drained; the deadline aborted requests that were still in progress');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

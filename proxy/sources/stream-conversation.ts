@@ -126,7 +126,7 @@ export class StreamConversation {
     switch (message.type) {
       case 'welcome':
         if (this.isTooOld(message.asOf))
-          return connection.fail('it has not seen all that this proxy has; others are tried');
+          return connection.fail('its data is older than that of this proxy; trying other operators');
         connection.welcomed();
         return this.sink.fleet?.connected();
       case 'needTable':

@@ -107,7 +107,7 @@ export class Evaluator {
   private call(name: string, args: readonly Operand[], { piped, at }: { piped: Eval | null; at: number }): Eval {
     if (name === 'and' || name === 'or') return this.logic(name, args, { piped, at });
     const definition = this.functions[name];
-    if (definition === undefined) throw new Error(`the parser has let pass ${name}`);
+    if (definition === undefined) throw new Error(`the parser accepted the unknown function ${name}`);
     const { params, rest } = definition;
     const count = args.length + (piped === null ? 0 : 1);
     if (rest === null ? count !== params.length : count < params.length) {

@@ -36,7 +36,7 @@ export function beginRun(host: Host): void {
 }
 
 export function host(): Host {
-  if (current === null) throw new Error('no template runs');
+  if (current === null) throw new Error('no template is running');
   return current;
 }
 

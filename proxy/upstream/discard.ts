@@ -6,7 +6,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 
 const mostRead = 64 * 1024;
-const unwanted = new ProxyError('UpstreamCancelled', 'the request is repeated');
+const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retried');
 
 /** With a request body the connection is given up: its rest may still be on the way, and the next attempt needs it. */
 export function discardAnswer(call: UpstreamCall, request: UpstreamRequest, body: Body | null): void {

@@ -49,7 +49,7 @@ export async function runProbe(upstream: Upstream, probe: ProbeContent, options:
   const response = needsBody ? outcome : (seen.head ?? outcome);
   signal.removeEventListener('abort', abort);
   cancelTimer();
-  call.cancel(new ProxyError('ClientAbort', 'the health check is over'));
+  call.cancel(new ProxyError('ClientAbort', 'the health check has finished'));
   if (typeof response === 'string') return response;
   return mismatch(probe, response) ?? (probe.kind === 'grpc' ? grpcFailure(response) : null);
 }

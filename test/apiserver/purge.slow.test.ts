@@ -37,7 +37,9 @@ it('purges the proxies of all replicas, for users who may change the Pipeline', 
   const reading = { apiGroups: [ownGroup, ''], resources: ['pipelines', 'events'], verbs: ['get', 'list'] };
   await namespace.grant([reading]);
   await eventually(() => expect(purge('--all')).rejects.toThrow(/cannot patch.*purging needs permission/));
-  await expect(purge('--all', '--debug', String(running.operator(1).debugPort))).rejects.toThrow('takes no purges');
+  await expect(purge('--all', '--debug', String(running.operator(1).debugPort))).rejects.toThrow(
+    'does not accept purges',
+  );
   expect(await served()).toEqual(['one', 'one']);
 
   await namespace.grant([reading, { apiGroups: [ownGroup], resources: ['pipelines'], verbs: ['patch'] }]);

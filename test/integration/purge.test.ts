@@ -89,7 +89,7 @@ describe('easegress purge', () => {
 
   it('is not accepted by the ports of a proxy, or from a browser', async () => {
     for (const at of [world.proxy().admin.port, world.proxy().admin.debugPort]) {
-      await expect(runPurge('shop', '--all', '--debug', String(at))).rejects.toThrow('takes no purges');
+      await expect(runPurge('shop', '--all', '--debug', String(at))).rejects.toThrow('does not accept purges');
     }
     const fromPage = { method: 'POST', headers: { origin: 'http://a.test' } };
     expect((await fetch(`http://127.0.0.1:${world.debugPorts[0] ?? 0}/debug/purge`, fromPage)).status).toBe(403);

@@ -53,32 +53,32 @@ spec:
           expr: max by (namespace, pod) (easegress_proxy_stale{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
           for: 10m
           labels: { severity: warning }
-          annotations: { summary: 'A proxy serves what it had on disk: no operator has answered it.' }
+          annotations: { summary: 'A proxy serves the configuration from its disk because no operator has responded.' }
         - alert: EasegressProxyOutdated
           expr: max by (namespace, pod) (easegress_proxy_snapshot_age_seconds{namespace={{ include "easegress.namespace" $ | quote }}}) > 600
           for: 5m
           labels: { severity: warning }
-          annotations: { summary: 'A proxy serves what was so ten minutes ago: no operator is connected and in step with it.' }
+          annotations: { summary: 'No operator has confirmed the configuration of a proxy for ten minutes, so it may be outdated.' }
         - alert: EasegressProxyQuarantined
           expr: max by (namespace) (easegress_operator_sessions_quarantined{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
           for: 5m
           labels: { severity: warning }
-          annotations: { summary: 'A proxy does not acknowledge what it is sent; its Pod has an Event.' }
+          annotations: { summary: 'A proxy does not acknowledge configuration changes. See the Events of its Pod.' }
         - alert: EasegressProxyStateBehind
           expr: max by (namespace, pod) (easegress_proxy_state_behind{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
           for: 10m
           labels: { severity: warning }
-          annotations: { summary: 'A proxy cannot write its units to its volume: restarted without an operator it would serve older ones.' }
+          annotations: { summary: 'A proxy cannot save its configuration. If it restarts without an operator, it will serve an older one.' }
         - alert: EasegressNoLeader
           expr: sum by (namespace) (easegress_operator_leader{namespace={{ include "easegress.namespace" $ | quote }}}) == 0
           for: 5m
           labels: { severity: warning }
-          annotations: { summary: 'No replica of the operator holds the Lease: no status is written.' }
+          annotations: { summary: 'No replica of the operator is the leader, so no status is written.' }
         - alert: EasegressWatchStalled
           expr: max by (namespace, pod) (easegress_operator_watches_stalled{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
           for: 5m
           labels: { severity: warning }
-          annotations: { summary: 'An operator hears nothing from the API server about some kind of objects.' }
+          annotations: { summary: 'A watch of an operator on the API server has stalled, so its objects may be outdated.' }
         {{- with .prometheusRule.rules }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -33,8 +33,8 @@ const upTo = (most: number) =>
     .refine((count) => Number.isInteger(count) && count >= 1 && count <= most, `a whole number from 1 to ${most}`);
 
 export const compareFields = {
-  old: gateway.describe('URL of the gateway that serves today'),
-  new: gateway.describe('URL of the gateway that is to replace it'),
+  old: gateway.describe('URL of the current gateway'),
+  new: gateway.describe('URL of the new gateway'),
   requests: z
     .string()
     .default('')

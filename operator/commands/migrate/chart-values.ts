@@ -114,7 +114,7 @@ function peers(field: string): Reader {
     if (!stated.every(isNetwork))
       return unsupported('`proxy-real-ip-cidr` is not a list of networks; correct it', protects);
     const { note } = set(draft, 'proxy', field, stated.length === 0 ? ['0.0.0.0/0'] : stated);
-    const open = '; as in ingress-nginx, every peer may name the client, so narrow it to your load balancer';
+    const open = '; as in ingress-nginx, any peer can set the client address, so narrow it to your load balancer';
     return works(stated.length === 0 ? note + open : note);
   });
 }

@@ -39,7 +39,7 @@ describe('easegress migrate nginx', () => {
       '  default/retries',
       'Would be served without some annotations (1)',
       '  default/traced',
-      'Would be closed, in whole or in part (2)',
+      'Would answer 503 on some or all paths (2)',
       '  default/firewall',
       '  default/snippet (with snippets on: works)',
     ]);

@@ -61,7 +61,7 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   [/^enable-access-log-for-default-backend$/, differs('requests for unknown hosts are logged'), true],
   [/^enable-auth-access-log$/, differs('requests to authentication servers have no lines of their own'), false],
   [/^use-http2$/, differs('ports with TLS always offer HTTP/2'), true],
-  [/^server-tokens$/, differs('the gateway does not name its version'), false],
+  [/^server-tokens$/, differs('the gateway does not reveal its version'), false],
   [/^generate-request-id$/, differs('requests always get an ID'), true],
   [/^compute-full-forwarded-for$/, differs('X-Forwarded-For keeps the addresses that trusted peers have sent'), true],
   [/^forwarded-(host|for-proxy-protocol)-header$/, unsupported('only the standard forwarding headers are used')],
@@ -74,7 +74,7 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
     '/.well-known/acme-challenge',
   ],
   [/^proxy-ssl-location-only$/, differs('`proxy-ssl-*` always applies to its own Ingress only'), true],
-  [/^default-type$/, unsupported('set the content type where the response is made'), 'text/html'],
+  [/^default-type$/, unsupported('set the content type where the response is generated'), 'text/html'],
   [/^gzip-disable$/, unsupported('all clients that accept gzip get it')],
   [/^nginx-status-/, meaningless('there is no status page; `networkPolicy.adminFrom` restricts access to metrics')],
   [

@@ -10,7 +10,7 @@ const headings: Readonly<Record<Outcome, string>> = {
   works: 'Work as they are',
   differs: 'Work differently',
   incomplete: 'Would be served without some annotations',
-  closed: 'Would be closed, in whole or in part',
+  closed: 'Would answer 503 on some or all paths',
 };
 
 export function ingressReport(all: readonly Assessment[], remarks: readonly string[]): string {

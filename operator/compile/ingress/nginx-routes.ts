@@ -178,7 +178,7 @@ function rerouteFinding(host: string): Finding {
 
 function shareFindings(host: string, { overruled, unreached, lostAliases, backendTlsOf }: NginxShare): Finding[] {
   const findings = overruled.map(({ key, of }): Finding => {
-    const message = `the older Ingress ${of} sets this differently for ${host}, and its setting counts; give both the same values`;
+    const message = `the older Ingress ${of} sets this differently for ${host}, and takes precedence; give both the same values`;
     return { code: 'AnnotationOverruled', path: nginxPath(key), message };
   });
   for (const { key, of, closes: isClosed } of unreached) {
@@ -190,6 +190,6 @@ function shareFindings(host: string, { overruled, unreached, lostAliases, backen
     findings.push({ code: 'AnnotationDiffers', path: ['spec', 'rules'], message });
   }
   if (lostAliases.length === 0) return findings;
-  const message = `${lostAliases.slice(0, 8).join(', ')} cannot be another name of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
+  const message = `${lostAliases.slice(0, 8).join(', ')} cannot be an alias of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
   return [...findings, { code: 'AnnotationOverruled', path: ['metadata', 'annotations'], message }];
 }

@@ -29,7 +29,7 @@ export const authentication: Feature = {
     'auth-response-headers': works('', protects),
     'auth-request-redirect': works(),
     'auth-cache-key': differs(
-      'the host, `Authorization` and the URL that is asked are always part of the key, and nothing is cached while the key is empty',
+      'the host, `Authorization` and the authentication URL are always part of the key, and nothing is cached while the key is empty',
     ),
     'auth-cache-duration': works('the server can shorten these times, but not extend them; failures are not cached'),
     'auth-always-set-cookie': works(),

@@ -81,7 +81,7 @@ function timeout(keys: Keys, key: string): number | undefined {
     keys.judge(
       key,
       'differs',
-      `ingress-nginx ignores a value with a unit, and here it counts; write \`"${seconds}"\` for both`,
+      `ingress-nginx ignores a value with a unit, but here it applies; write \`"${seconds}"\` for both`,
     );
   }
   return Math.min(ms, longestMs);

@@ -9,7 +9,9 @@ export const errorPages: Feature = {
   title: 'Error pages',
   keys: {
     'default-backend': works('the first port of the Service is used'),
-    'custom-http-errors': works('without `default-backend`, these errors get a short plain text', { global: true }),
+    'custom-http-errors': works('without `default-backend`, these errors get a short plain-text response', {
+      global: true,
+    }),
     'disable-proxy-intercept-errors': works('', { global: true }),
   },
   read(keys, route) {
@@ -20,7 +22,7 @@ export const errorPages: Feature = {
     route.interceptsErrors = keys.flag('disable-proxy-intercept-errors') !== true;
     if (route.defaultBackend !== '' || route.errorCodes.length === 0) return;
     const how =
-      "these errors get a short plain text, not the page of the controller's default backend; set `default-backend` for your own pages";
+      "these errors get a short plain-text response, not the page of the controller's default backend; set `default-backend` for your own pages";
     keys.judge('custom-http-errors', 'differs', how);
   },
 };

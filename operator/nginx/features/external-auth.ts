@@ -76,7 +76,11 @@ function urlOf(keys: Keys, key: string): string {
   if (splitAuthUrl(example) === null) {
     keys.invalid(key, 'an `http://` or `https://` URL whose host is a name, an address or `$host`');
   } else if (/^\w+:\/\/\$\{?(best_)?http_host/.test(url)) {
-    keys.judge(key, 'differs', "the host of the rule is asked, and a port in the client's `Host` is ignored");
+    keys.judge(
+      key,
+      'differs',
+      "the request goes to the host of the rule, and a port in the client's `Host` is ignored",
+    );
   }
   return url;
 }

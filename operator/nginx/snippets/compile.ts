@@ -86,7 +86,8 @@ function checkAll(reader: Reader, sources: Sources, all: readonly Directive[]): 
   const blocks = all.filter(hasSettings);
   const words = all.reduce((sum, { args }) => sum + args.length, 0);
   const excess = blocks[Math.min(snippetLimits.locations, Math.ceil(mostCopiedWords / words))];
-  if (excess !== undefined) reader.unsupported(excess, 'is one block too many; use paths of the Ingress for some');
+  if (excess !== undefined)
+    reader.unsupported(excess, 'exceeds the limit on blocks; replace some with paths of the Ingress');
   return excess === undefined;
 }
 

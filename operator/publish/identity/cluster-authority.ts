@@ -244,7 +244,7 @@ function isCertificate(text: string): boolean {
 }
 
 function stateOf({ next, nextFrom, former }: KeyRing): string {
-  if (next !== null && nextFrom === null) return 'another authority is announced to proxies';
+  if (next !== null && nextFrom === null) return 'announcing a new CA to proxies';
   if (next !== null) return 'proxies know the new CA, which will issue certificates soon';
-  return former === '' ? 'one authority is trusted' : 'the other authority issues from now on';
+  return former === '' ? 'proxies trust only the current CA' : 'the new CA now issues certificates';
 }

@@ -39,7 +39,7 @@ export function signedTokens(client: ApiClient, now: () => number, clock: { now(
       client.request({ path: '/openid/v1/jwks', signal: AbortSignal.timeout(patienceMs), accept: '*/*' }),
     ]);
     const issuer = textOf(discovery, 'issuer');
-    if (issuer === '') throw new Error('the API server does not say who issues its tokens');
+    if (issuer === '') throw new Error('the API server does not publish the issuer of its tokens');
     return { issuer, find: createLocalJWKSet(set as JSONWebKeySet), at: clock.now() };
   };
   const keys = async (olderThan: number): Promise<Keys> => {

@@ -16,7 +16,7 @@ export const bodyReplacerSchema = defineFilterSchema({
   kind: 'BodyReplacer',
   description: 'Replaces texts in response bodies while they stream.',
   spec: z.strictObject({
-    replacements: list(replacement, 256, 'If several texts start at the same place, the first one counts.').min(1),
+    replacements: list(replacement, 256, 'If several texts start at the same place, the first one wins.').min(1),
     once: flag('Replaces only the first occurrence of each text.').default(false),
     contentTypes: list(
       requiredText('A media type or a pattern.', 256),

@@ -35,7 +35,7 @@ const spec = z.strictObject({
     86_400_000,
   ).default(0),
   supportCORSRequest: flag(
-    'Accepted for compatibility with Easegress 2.0. All cross-origin requests are handled, whatever it says.',
+    'Accepted for compatibility with Easegress 2.0. It has no effect: all cross-origin requests are handled.',
   ).default(false),
 });
 

@@ -57,7 +57,7 @@ export const fileServerSchema = defineFilterSchema({
       : [
           [
             'root',
-            'names that start with a dot are hidden, and in Easegress they are served; set `dotfiles: true` if clients need them',
+            'names that start with a dot are hidden, while Easegress serves them; set `dotfiles: true` if clients need them',
           ],
         ],
   spec: z.strictObject({

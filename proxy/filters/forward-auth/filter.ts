@@ -57,7 +57,10 @@ class ForwardAuth implements FilterInstance {
     const skip = this.skipIf(variables);
     if (skip !== '' && skip !== '0') return this.outcomes.admit(variables, null);
     if (depthOf(ctx.request.headers) >= maxDepth)
-      return this.fail(ctx, 'the authentication URL itself requires authentication; give it a route without');
+      return this.fail(
+        ctx,
+        'the authentication URL itself requires authentication; give it a route without authentication',
+      );
     const request = this.requestOf(variables);
     // With variables in the path, a client could otherwise reach an endpoint that always responds with 200.
     if (parentSegment.test(unescapeBytes(rawPathOf(request.target)))) {
@@ -103,7 +106,8 @@ class ForwardAuth implements FilterInstance {
         }
         turn.complete(result);
       },
-      error: ({ message }) => turn.complete(this.fail(ctx, `cannot ask the authentication server: ${message}`)),
+      error: ({ message }) =>
+        turn.complete(this.fail(ctx, `the request to the authentication server failed: ${message}`)),
     });
     return turn;
   }

@@ -147,7 +147,7 @@ export const grpcProxySchema = defineFilterSchema({
         ? [
             [
               `pools[${index}].servers`,
-              '`https://` means TLS, and in Easegress it does not; use `http://` for servers without TLS',
+              '`https://` means TLS, unlike in Easegress; use `http://` for servers without TLS',
             ],
           ]
         : [],

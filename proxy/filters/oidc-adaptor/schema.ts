@@ -54,7 +54,7 @@ export type OidcSpec = z.infer<typeof spec>;
 
 export const oidcAdaptorSchema = defineFilterSchema({
   kind: 'OIDCAdaptor',
-  description: 'Sends people without a session to log in by OpenID Connect or OAuth 2.',
+  description: 'Redirects users without a session to log in with OpenID Connect or OAuth 2.',
   spec,
   results: ['oidcFiltered'],
   status: 'stable',

@@ -49,7 +49,7 @@ const compressionDiffers: [string, string] = [
 ];
 const redirectsDiffer: [string, string] = [
   'maxRedirection',
-  'redirects that leave the pool or set a cookie go to the client, and Easegress follows them; let clients follow these',
+  'redirects that leave the pool or set a cookie go to the client, while Easegress follows them; let clients follow them',
 ];
 
 export const proxySchema = defineFilterSchema({
@@ -110,7 +110,8 @@ export const proxySchema = defineFilterSchema({
     ...pools.flatMap(({ timeout, filter, retryPolicy = '' }, index) => {
       const found: [string, string][] = [];
       if (timeout !== undefined && durationMs(timeout) > 0) {
-        const message = 'a server that takes longer gives 504, and in Easegress 408; adapt what looks for that status';
+        const message =
+          'a server that takes longer results in 504, not 408 as in Easegress; update anything that checks for that status';
         found.push([`pools[${index}].timeout`, message]);
       }
       if (retryPolicy !== '') {

@@ -18,7 +18,7 @@ export const remoteFilterSchema = defineFilterSchema({
   unlikeEasegress: ({ url, insecureSkipVerify }) =>
     insecureSkipVerify || !url.startsWith('https:')
       ? []
-      : [['url', 'the certificate of this server is verified, and in Easegress it is not; check that it is valid']],
+      : [['url', 'the certificate of this server is verified, unlike in Easegress; check that it is valid']],
   spec: z.strictObject({
     url: z
       .string()

@@ -22,7 +22,12 @@ const condition = z
     equals: text('The value is exactly this text, which may have variables.', longestText).optional(),
     matches: regexpField('The value matches. The groups become `$1` to `$9`, named groups variables.').optional(),
     within: list(cidrField('An address or network.'), 16_384, 'The value is an address in one of these.').optional(),
-    chance: z.number().min(0).max(1).meta({ description: 'Holds for this share of requests, at random.' }).optional(),
+    chance: z
+      .number()
+      .min(0)
+      .max(1)
+      .meta({ description: 'Matches this share of requests, chosen at random.' })
+      .optional(),
     not: flag('Inverts the condition.').optional(),
   })
   .refine(

@@ -27,7 +27,7 @@ export class BasicAuthCheck implements Check {
     const challenge = realm === '' ? null : (['WWW-Authenticate', `Basic realm="${realm}", charset="UTF-8"`] as const);
     this.missing = new Refusal(scope, 401, 'the request has no user name and password', challenge);
     this.wrong = new Refusal(scope, 401, 'the user name or password is wrong', challenge);
-    const cause = spec.mode === 'LDAP' ? 'the LDAP request failed' : 'too many passwords are waiting';
+    const cause = spec.mode === 'LDAP' ? 'the LDAP request failed' : 'too many password checks are waiting';
     this.busy = unavailable(scope, `the password cannot be checked: ${cause}`);
   }
 

@@ -358,7 +358,7 @@ describe('Validator', () => {
   });
 
   it.each<[object, string]>([
-    [{}, 'nothing is required'],
+    [{}, 'no check is configured'],
     [{ jwt: {} }, 'there is no key'],
     [{ jwt: { secret: '00' } }, '`algorithm` is missing'],
     [{ jwt: { algorithm: 'RS256', secret: '00' } }, 'use `publicKey`, `jwks` or `jwksUrl`'],

@@ -22,7 +22,7 @@ const keyFields = {
     .optional(),
   secret: sourced(
     text(
-      'Shared secret for HS256, HS384 and HS512, in hex. A value from elsewhere is not in hex, but the secret itself.',
+      'Shared secret for HS256, HS384 and HS512, in hex. A value from `valueFrom` is the secret itself, not hex.',
       16_384,
     )
       .refine((secret) => hex.test(secret), { error: 'a text in hex, such as `6d7973656372657421`' })

@@ -34,7 +34,7 @@ export const validatorSchema = defineFilterSchema({
   inactive: inactiveFields(spec),
   check: ({ headers, jwt, signature, oauth2, basicAuth }) => {
     if ([headers, jwt, signature, oauth2, basicAuth].every((part) => part === undefined)) {
-      return [['', 'nothing is required; set one of `headers`, `jwt`, `signature`, `oauth2` and `basicAuth`']];
+      return [['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2` and `basicAuth`']];
     }
     // Both read Authorization, which has one value.
     const bearer = oauth2 !== undefined ? 'oauth2' : jwt !== undefined && (jwt.cookieName ?? '') === '' ? 'jwt' : '';

@@ -866,7 +866,7 @@ spec:
                                           description: 'Renews that cookie with every response in `DurationBased` mode. Default: true.'
                                         changeOnFailure:
                                           type: boolean
-                                          description: 'Moves a session for good when its server fails. With false it returns once the server is back. Default: true.'
+                                          description: 'Moves a session permanently when its server fails. With false it returns once the server is back. Default: true.'
                                         rebalance:
                                           type: boolean
                                           description: 'Moves a fair share of the existing sessions to servers that join. Default: false.'
@@ -907,7 +907,7 @@ spec:
                                           type: string
                                           maxLength: 2048
                                           description: Older name of `uri`.
-                                      description: Older place of the `healthCheck` of the pool, which takes precedence.
+                                      description: Older location of the `healthCheck` of the pool. The one in the pool takes precedence.
                                       x-kubernetes-preserve-unknown-fields: true
                                   description: Load balancing between the servers.
                                   x-kubernetes-preserve-unknown-fields: true
