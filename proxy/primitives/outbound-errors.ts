@@ -1,8 +1,25 @@
 // Explains failed calls to servers that filters depend on. Node's own messages for the common failures are empty, say only
 // "aborted", or quote OpenSSL internals.
 
-/** Returns the error itself if its message is clear. */
-export function explained(error: unknown, signal?: AbortSignal): unknown {
+/** Node's own message for these recommends a flag that users of the gateway cannot pass. */
+const unknownAuthority: ReadonlySet<unknown> = new Set([
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+]);
+
+/** Returns the error itself if its message is clear. `caRemedy` says how to trust a private CA. */
+export function explained(
+  error: unknown,
+  signal?: AbortSignal,
+  caRemedy = "name the CA's PEM file in the proxy's environment variable `NODE_EXTRA_CA_CERTS`",
+): unknown {
+  if (error instanceof Error && 'code' in error && unknownAuthority.has(error.code)) {
+    return new Error(`the server's certificate is not trusted (${error.message.split(';', 1)[0]}); ${caRemedy}`, {
+      cause: error,
+    });
+  }
   const reason = reasonOf(error, signal?.reason);
   return reason === null ? error : new Error(reason, { cause: error });
 }

@@ -30,6 +30,13 @@ it('explains a timeout and a port without TLS', async () => {
   await expect(outbound.fetch({ url: url.replace('http', 'https'), signal })).rejects.toThrow('does not use TLS');
 });
 
+it('says how to trust a private CA', () => {
+  const error = Object.assign(new Error('self-signed certificate; try running Node.js with --use-system-ca'), {
+    code: 'DEPTH_ZERO_SELF_SIGNED_CERT',
+  });
+  expect(String(explained(error))).toMatch(/not trusted \(self-signed certificate\); name .* `NODE_EXTRA_CA_CERTS`$/);
+});
+
 it('lists the failure of each address of a host', () => {
   expect(explained(new AggregateError([new Error('a'), new Error('b')]))).toHaveProperty('message', 'a, b');
 });

@@ -28,7 +28,9 @@ export function baseProblem(error: unknown): string | null {
 }
 
 export function explainedLdap(error: unknown): unknown {
-  if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) return explained(error);
+  if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) {
+    return explained(error, undefined, 'set `rootCertBase64` to its CA');
+  }
   const detail = error.message.replace(/\s*Code: 0x\w+$/, '');
   const result = `the directory responds with code ${error.code}${detail === '' ? '' : ` (${detail})`}`;
   return new Error(`${result}: ${meanings[error.code] ?? 'see its log'}`, { cause: error });
