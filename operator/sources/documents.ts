@@ -87,7 +87,7 @@ function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown
   return items.map((item: unknown) => (isMapping(item) ? { ...shared, ...item } : item));
 }
 
-/** What stands beside an Ingress in most folders, such as a Deployment, is no mistake; a slip in a name of ours is. */
+/** Kinds of other programs, such as Deployment, are ignored. A misspelt kind of ours is an error. */
 function unknownKind(kind: string, apiVersion: unknown): DocumentReading {
   const called = kind.slice(0, 80);
   if (apiVersion === undefined || (typeof apiVersion === 'string' && apiVersion.startsWith(`${ownGroup}/`))) {

@@ -81,8 +81,8 @@ function readPublicKey(pem: string): KeyObject {
 }
 
 /**
- * Those of a key set that can check signatures; others are passed over, as RFC 7517 5 wants it. Shared secrets are never
- * taken from a set: it is public. `only` = an algorithm that all tokens have.
+ * Returns the keys of a set that can verify signatures, and skips the others (RFC 7517 5). Shared secrets are never taken
+ * from a set, because it is public. `only` restricts tokens to one algorithm.
  */
 export function keysOfSet(json: string, only?: JwtAlgorithm): JwtKeys {
   const keys = new JwtKeys();

@@ -1,5 +1,5 @@
-// Checks JSON Web Tokens (RFC 7519, RFC 8725): form, algorithm, signature and times. What else its claims must say is for
-// the caller. A token that is no good is a value and not an exception, because clients that have one come in crowds.
+// Checks JSON Web Tokens (RFC 7519, RFC 8725): form, algorithm, signature and times. The caller checks the other claims.
+// An invalid token gives a return value instead of an exception, because such tokens can arrive at a high rate.
 
 import type { JwtKeys } from './keys.ts';
 

@@ -10,7 +10,7 @@ import { checkUsers } from './user-lists.ts';
 
 export const sourceOfFile = (file: string): ValueSource | null => (file === '' ? null : { file });
 
-/** Passwords are none of what everybody may read, hashed or not. */
+/** Passwords come from a Secret, even if they are hashed. */
 export const sourceOfPrefix = (prefix: string) => customDataSource(prefix, 'secretKeyRef');
 
 export const defaultRealm = 'Restricted';

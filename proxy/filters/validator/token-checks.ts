@@ -8,7 +8,7 @@ import type { OAuth2Spec } from './oauth2-schema.ts';
 import { type Check, type Refusal, tokenRefusal, unavailable } from './refusals.ts';
 import { type TokenFault, tokenFaults, TokenRules, type ValidToken } from './token-rules.ts';
 
-/** A token, judged, or why there is no valid one. */
+/** Verifies tokens and maps each failure to a refusal. */
 class Tokens {
   readonly missing: Refusal;
   private readonly rules: TokenRules;
@@ -81,7 +81,7 @@ export class AccessTokenCheck implements Check {
   }
 }
 
-/** Tells the server whose token it is; what the client says of that never passes. False when the names are no header values. */
+/** Sets the identity headers, replacing any that the client sent. False if a claim is not a valid header value. */
 export function nameUser(
   headers: PipelineRequest['headers'],
   { subject, scope }: Pick<ValidToken, 'subject' | 'scope'>,
