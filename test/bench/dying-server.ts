@@ -50,20 +50,26 @@ async function startServers(ports: readonly number[]): Promise<ReturnType<typeof
   return child;
 }
 
-function succeeds(target: string, agent: Agent): Promise<boolean> {
+/** The status, or the error. */
+function ask(target: string, agent: Agent): Promise<string> {
   return new Promise((resolve) => {
     get({ host: '127.0.0.1', port, path: target, agent }, (response) => {
-      response.on('close', () => resolve(response.complete && response.statusCode === 200)).resume();
-    }).on('error', () => resolve(false));
+      response.on('close', () => resolve(response.complete ? String(response.statusCode) : 'aborted')).resume();
+    }).on('error', ({ message }) => resolve(message));
   });
 }
 
-async function load(target: string): Promise<{ sent: number; failed: number }> {
+async function load(target: string): Promise<{ sent: number; failed: number; causes: Set<string> }> {
   const agent = new Agent({ keepAlive: true });
-  const counts = { sent: 0, failed: 0 };
+  const counts = { sent: 0, failed: 0, causes: new Set<string>() };
   const end = performance.now() + durationMs;
   const client = async (): Promise<void> => {
-    for (; performance.now() < end; counts.sent++) if (!(await succeeds(target, agent))) counts.failed++;
+    for (; performance.now() < end; counts.sent++) {
+      const outcome = await ask(target, agent);
+      if (outcome === '200') continue;
+      counts.failed++;
+      counts.causes.add(outcome);
+    }
   };
   await Promise.all(Array.from({ length: clients }, client));
   agent.destroy();
@@ -93,20 +99,24 @@ writeFileSync(path.join(fleet.manifests, 'web.yaml'), manifest(server('web', por
 await startServers(healthy);
 await fleet.startOperator();
 await fleet.startProxy(1);
+// Cold processes could make healthy servers time out. The last case has no state that this could change.
+await load(`/case${cases.length - 1}`);
 
 console.log(`Measured on ${measuredOn()}.\n`);
-const lines = ['| The pool has | One server | Requests | Failed | Target |', '|---|---|---|---|---|'];
+const lines = ['| The pool has | One server | Requests | Failed | With | Target |', '|---|---|---|---|---|---|'];
 console.log(lines.join('\n'));
 for (const { name, title, fault, signal, dyingPort, isMet } of cases) {
   const dying = await startServers([dyingPort]);
-  const [{ sent, failed }] = await Promise.all([
+  const [{ sent, failed, causes }] = await Promise.all([
     load(`/${name}`),
     sleep(durationMs / 5).then(() => dying.kill(signal)),
   ]);
   dying.kill('SIGKILL');
   const met = isMet?.(failed / sent);
   const verdict = met === undefined ? 'none' : met ? 'met' : 'missed';
-  lines.push(`| ${title} | ${fault} | ${sent} | ${failed} (${((100 * failed) / sent).toFixed(3)} %) | ${verdict} |`);
+  lines.push(
+    `| ${title} | ${fault} | ${sent} | ${failed} (${((100 * failed) / sent).toFixed(3)} %) | ${[...causes].join(', ')} | ${verdict} |`,
+  );
   console.log(lines.at(-1));
   if (flags.check === true && met === false) process.exitCode = 1;
 }
