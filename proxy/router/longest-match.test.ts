@@ -64,6 +64,14 @@ describe('the longest path', () => {
     expect(taken(longest(...paths.toReversed()), target)).toBe(expected);
   });
 
+  it('does not match at all if its headers differ, so the request gets 404 rather than 400 or 405', () => {
+    const headers = [{ key: 'x-name', values: ['a'], regexp: '' }];
+    const paths = [path({ headers, methods: ['POST'] }), path({ headers }), path({ path: '/post', methods: ['POST'] })];
+    const router = owner([rule({ paths })], { semantics: 'longest' });
+    expect(router.route(request('/other'), '', new RouteMatch())).toBe('NoRoute');
+    expect(router.route(request('/post'), '', new RouteMatch())).toBe('MethodNotAllowed');
+  });
+
   it('is found whichever rule has it, as a plain reading of the definition finds it, also after rules were replaced', () => {
     const element = fc.constantFrom('a', 'b', 'ab');
     const text = fc

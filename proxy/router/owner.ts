@@ -99,7 +99,7 @@ export class OwnerRouter<T = unknown> {
 
     // Owners of all instance types can share the search, because it is reset after each lookup.
     const search = sharedSearch as Search<T>;
-    search.begin(head, realIp, out.text);
+    search.begin(head, realIp, out.text, this.content.semantics === 'longest');
     beginEffort();
     this.groups.search(host, search);
     return search.finish(out);

@@ -23,13 +23,16 @@ export class Search<T> {
   text = '';
   private head: RequestHead = noRequest;
   private realIp = '';
+  /** Headers and queries are part of what a path matches, so a request that lacks them gets 404. */
+  private conditionsSelect = false;
   private ipDenied = false;
   private conditionFailed = false;
   private methodRefused = false;
   private judgedRule: CompiledRule<T> | null = null;
   private judgement = false;
 
-  begin(head: RequestHead, realIp: string, text: string): void {
+  begin(head: RequestHead, realIp: string, text: string, conditionsSelect: boolean): void {
+    this.conditionsSelect = conditionsSelect;
     this.best = Infinity;
     this.rule = null;
     this.path = null;
@@ -64,15 +67,11 @@ export class Search<T> {
   /** Conditions of a path whose text matched, in Easegress's order. */
   accepts(path: CompiledPath<T>): boolean {
     if (path.methods.length > 0 && !path.methods.includes(this.head.method)) {
-      this.methodRefused = true;
+      this.methodRefused ||= !this.conditionsSelect || this.holds(path);
       return false;
     }
-    if (path.headers !== null && !headersHold(path.headers, this.head.headers)) {
-      this.conditionFailed = true;
-      return false;
-    }
-    if (path.queries !== null && !queriesHold(path.queries, this.head.target)) {
-      this.conditionFailed = true;
+    if (!this.holds(path)) {
+      this.conditionFailed = !this.conditionsSelect;
       return false;
     }
     if (path.ipFilter !== null && !path.ipFilter.allows(this.realIp)) {
@@ -80,6 +79,11 @@ export class Search<T> {
       return false;
     }
     return true;
+  }
+
+  private holds({ headers, queries }: CompiledPath<T>): boolean {
+    if (headers !== null && !headersHold(headers, this.head.headers)) return false;
+    return queries === null || queriesHold(queries, this.head.target);
   }
 
   /** Writes the result and releases the request. */
