@@ -8,6 +8,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Output } from './emit.ts';
 import { classClaims, ingressClaims, type IngressClaimValue, ingressHostClaims } from './ingress/claims.ts';
 import { ingressOwnerCell } from './ingress/hosts.ts';
+import { memberClaims } from './ingress/member-claims.ts';
 import { referenceGrants } from './grants.ts';
 import type { CellKind, InputKind } from './graph.ts';
 import type { Group } from './group.ts';
@@ -15,8 +16,9 @@ import { hostKeysOf, precedenceOf, precedenceText } from './hosts.ts';
 import { hostClaims, type Parsed, portClaims, serviceSlices, type SourcedPortClaim, straySlices } from './inputs.ts';
 import { defaultCertificateOf } from './certificates.ts';
 import { listenerCell, portClaimOf, portOrder } from './listeners.ts';
+import { routeMemberOf } from './route-members.ts';
 import { serviceUses, sliceUses } from './tenancy/addresses.ts';
-import { type AreaClaim, areaClaimsOf } from './tenancy/areas.ts';
+import { type AreaClaim, areaClaimsOf, memberAreaClaims } from './tenancy/areas.ts';
 import type { Tenancy } from './tenancy/options.ts';
 
 type ClaimValue = SourcedPortClaim | Origin | EndpointSliceSpec | ReferenceGrantSpec | IngressClaimValue | AreaClaim;
@@ -65,11 +67,12 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
   if (object?.kind === 'ReferenceGrant') {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
   }
-  if (object?.kind === 'Ingress') {
-    for (const claim of ingressClaims(object)) {
-      if (claim.kind.name === ingressHostClaims.name) add(claim.kind, { ...claim, output: ingressOwnerCell });
-      else add(claim.kind, claim);
-    }
+  const routed = routeMemberOf(object);
+  if (tenancy === 'strict' && routed !== null) for (const claim of memberAreaClaims(routed)) add(claim.kind, claim);
+  const hosted = object?.kind === 'Ingress' ? ingressClaims(object) : routed === null ? [] : memberClaims(routed);
+  for (const claim of hosted) {
+    if (claim.kind.name === ingressHostClaims.name) add(claim.kind, { ...claim, output: ingressOwnerCell });
+    else add(claim.kind, claim);
   }
   if (object?.kind === 'IngressClass') for (const claim of classClaims(object)) add(claim.kind, claim);
   return claims.length === 0 ? noClaims : claims;

@@ -19,12 +19,14 @@ export interface IngressPlace {
   readonly at: string;
   /** Equal for paths that conflict with each other. */
   readonly key: string;
+  /** A condition, such as a method. The path then only loses to one with the same condition or none. */
+  readonly only?: string;
 }
 
 /** Does not change unless paths or TLS change. */
 export interface IngressHostClaim {
-  /** `namespace/name`. */
-  readonly ingress: string;
+  /** See member-id.ts. */
+  readonly id: string;
   readonly places: readonly IngressPlace[];
   /** The Ingress has a default backend. */
   readonly fallback: boolean;
@@ -44,13 +46,13 @@ export interface IngressHostClaim {
 }
 
 export interface CanaryClaim {
-  readonly ingress: string;
+  readonly id: string;
   /** Keys of its paths. */
   readonly places: readonly string[];
 }
 
 export interface TlsHostClaim {
-  readonly ingress: string;
+  readonly id: string;
   /** Or those of which the first one with a valid certificate for the host counts. */
   readonly secret: string | readonly string[];
   /** The Ingress has a rule for the host. */
@@ -58,7 +60,7 @@ export interface TlsHostClaim {
 }
 
 export interface SecretUse {
-  readonly ingress: string;
+  readonly id: string;
   readonly hosts: readonly string[];
   /** Host whose owner unit lists the certificate. */
   readonly carrier: string;
@@ -75,7 +77,7 @@ export interface DefaultClassClaim {
 
 const claims = <T>(name: string): InputKind<Group<T> | null> => ({ name, level: 0, absent: null });
 
-/** Key: the host, or see challengeKey(). */
+/** Key: the host, or see challengeKey() and privateKey(). */
 export const ingressHostClaims = claims<IngressHostClaim>('ingress-host-claims');
 /**
  * Claims of Ingresses that exceed a limit. Separate, because their hosts only need an owner if another Ingress has them too
@@ -100,8 +102,21 @@ export function challengeKey(host: string): string {
 
 /** The host of a challengeKey(), or null. */
 export function challengedHost(key: string): string | null {
+  return key.endsWith(' challenges') ? hostOfKey(key) : null;
+}
+
+/** Key of the claims for a host on the private port. */
+export function privateKey(host: string): string {
+  return `${host} private`;
+}
+
+export function isPrivateKey(key: string): boolean {
+  return key.endsWith(' private');
+}
+
+export function hostOfKey(key: string): string {
   const space = key.indexOf(' ');
-  return space === -1 ? null : key.slice(0, space);
+  return space === -1 ? key : key.slice(0, space);
 }
 
 export type IngressClaimValue =
@@ -161,9 +176,9 @@ export function hostsOfIngress(spec: IngressSpec): ReadonlyMap<string, HostPaths
 
 export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
   const { spec, namespace, name, createdAt } = object;
-  const ingress = `${namespace}/${name}`;
+  const id = `${namespace}/${name}`;
   const { nginx } = spec;
-  const member = `${createdAt} ${ingress}`;
+  const member = `${createdAt} ${id}`;
   const made: IngressClaim[] = [];
   const add = <T extends IngressClaimValue>(claim: IngressClaim<T>): void => {
     // Type-safe, because each kind is only used with its own type of value.
@@ -173,7 +188,7 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
   const unlisted = unlistedHosts(spec);
   const candidates = unlisted.secrets.map((secret) => `${namespace}/${secret}`);
   const needsHttps = spec.tls.length > 0 || (nginx?.route.passthrough ?? 'never') !== 'never';
-  add({ kind: ingresses, key: '', member: ingress, value: { tls: needsHttps } });
+  add({ kind: ingresses, key: '', member: id, value: { tls: needsHttps } });
   const hosts = hostsOfIngress(spec);
   const [first = null] = [...hosts].flatMap(([host, { claimed }]) => (claimed ? [host] : []));
   // Prefers a host that the certificate is for, so that unrelated owners do not list it.
@@ -183,7 +198,7 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
   const carried = Map.groupBy(carriers.keys(), (secret) => carriers.get(secret));
   for (const [host, { paths, challenges, claimed }] of hosts) {
     const value = {
-      ingress,
+      id,
       fallback: spec.defaultBackend !== null,
       tls: host !== anyHost && coveredByTls(spec, host),
       redirect: spec.settings.sslRedirect && nginx?.route.httpsRedirect !== false && !spec.closed,
@@ -209,26 +224,26 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
       kind: canaryClaims,
       key: host,
       member,
-      value: { ingress, places: rules.flatMap(({ paths }) => paths.map(placeKey)) },
+      value: { id, places: rules.flatMap(({ paths }) => paths.map(placeKey)) },
     });
   }
   for (const { host, paths } of spec.closedHosts) {
     const places = paths.map(placeKey).map((key) => ({ at: key, key }));
-    const value = { ingress, places, fallback: spec.defaultBackend !== null, ...closedClaim };
+    const value = { id, places, fallback: spec.defaultBackend !== null, ...closedClaim };
     add({ kind: closedHostClaims, key: host, member, value });
   }
   for (const { secret, hosts: of } of certified) {
     for (const host of of) {
       const ruled = hosts.get(host)?.claimed === true;
-      add({ kind: tlsHostClaims, key: host, member, value: { ingress, secret, ruled } });
+      add({ kind: tlsHostClaims, key: host, member, value: { id, secret, ruled } });
     }
     const carrier = carriers.get(secret) ?? null;
     const all = candidates.includes(secret) ? [...of, ...unlisted.hosts] : of;
-    if (carrier !== null) add({ kind: secretUses, key: secret, member, value: { ingress, hosts: all, carrier } });
+    if (carrier !== null) add({ kind: secretUses, key: secret, member, value: { id, hosts: all, carrier } });
   }
   for (const host of unlisted.hosts) {
     const ruled = hosts.get(host)?.claimed === true;
-    add({ kind: tlsHostClaims, key: host, member, value: { ingress, secret: candidates, ruled } });
+    add({ kind: tlsHostClaims, key: host, member, value: { id, secret: candidates, ruled } });
   }
   return made;
 }

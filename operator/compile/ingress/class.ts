@@ -8,6 +8,7 @@ import type { IngressSpec } from '#operator/resources/ingress.ts';
 import { type Output, sameOutput } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { defaultClasses, type DefaultClassClaim } from './claims.ts';
+import { memberOrigin } from './member-id.ts';
 import { ingressOptions } from './options.ts';
 import { find, objects, type Parsed } from '../inputs.ts';
 
@@ -30,6 +31,11 @@ export const servedCell: CellKind<ServedState> = {
     return stateOf(read, parsed.object.spec, parsed.source.origin);
   },
 };
+
+/** Whether a member of a host table is ours. Objects of other kinds only become members if they are. */
+export function isServed(read: Reader, id: string): boolean {
+  return memberOrigin(id).kind !== 'Ingress' || read.get(servedCell, `Ingress/${id}`).served;
+}
 
 function stateOf(read: Reader, { className, legacyClass, nginx }: IngressSpec, origin: Origin): ServedState {
   // Whether or not its IngressClass exists: uninstalling ingress-nginx deletes it.

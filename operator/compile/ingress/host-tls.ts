@@ -19,7 +19,7 @@ import { anyHost, hostsOfIngress } from './claims.ts';
 import { portVerifiesClientsCell } from './listeners.ts';
 import { lookupFor } from './nginx-objects.ts';
 import { ingressOptions } from './options.ts';
-import { ingressOrigin } from './order.ts';
+import { memberOrigin } from './member-id.ts';
 
 interface Member {
   readonly origin: Origin;
@@ -34,7 +34,7 @@ export interface HostTlsReading {
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** `ingresses`: `namespace/name`, sorted by age. */
+/** `ingresses`: ids of the members, sorted by age. */
 export function hostTlsOf(read: Reader, host: string, ingresses: readonly string[]): HostTlsReading {
   const members = ingresses.map((ingress) => memberOf(read, host, ingress));
   if (read.get(portVerifiesClientsCell, '')) {
@@ -74,7 +74,8 @@ export function hostTlsOf(read: Reader, host: string, ingresses: readonly string
 }
 
 function memberOf(read: Reader, host: string, ingress: string): Member {
-  const origin = ingressOrigin(ingress);
+  const origin = memberOrigin(ingress);
+  if (origin.kind !== 'Ingress') return otherMember(origin);
   const spec = find(read, 'Ingress', origin.namespace, origin.name)?.object?.spec;
   const paths = spec === undefined ? undefined : hostsOfIngress(spec).get(host)?.paths;
   if (spec === undefined || paths === undefined)
@@ -94,6 +95,11 @@ function memberOf(read: Reader, host: string, ingress: string): Member {
   };
 }
 
+/** A member of another kind has no settings. Its paths count as a restriction, because passing TLS through bypasses them. */
+function otherMember(origin: Origin): Member {
+  return { origin, route: emptyRoute(), paths: [], closed: false, isNginxClass: false };
+}
+
 function passthroughTarget(
   read: Reader,
   host: string,
@@ -110,12 +116,12 @@ function passthroughTarget(
   const guard = own.find((member) => restricts(member, root));
   if (guard !== undefined && host.startsWith('*')) {
     return {
-      obstacle: `passing it through would bypass Ingress ${guard.origin.name}, and ingress-nginx never does that for a wildcard`,
+      obstacle: `passing it through would bypass ${guard.origin.kind} ${guard.origin.name}, and ingress-nginx never does that for a wildcard`,
     };
   }
   if (guard !== undefined && route.passthrough !== 'always') {
     return {
-      obstacle: `passing it through would bypass the paths or restrictions of Ingress ${guard.origin.name}; if ingress-nginx did the same, set \`${passthroughOption}: "true"\` in \`nginxClass.config\``,
+      obstacle: `passing it through would bypass the paths or restrictions of ${guard.origin.kind} ${guard.origin.name}; if ingress-nginx did the same, set \`${passthroughOption}: "true"\` in \`nginxClass.config\``,
     };
   }
   const service = serviceNamed(read, root.backend, { object: origin, path: '' });
@@ -132,9 +138,10 @@ function passthroughTarget(
 }
 
 /** Whether the Ingress keeps any request from reaching the backend of `root` as it was sent. */
-function restricts({ route, paths }: Member, root: IngressPath): boolean {
+function restricts({ origin, route, paths }: Member, root: IngressPath): boolean {
   const { clientSteps, addressRules, authentication, limits, entrance, serverSteps, steps } = route;
   return (
+    origin.kind !== 'Ingress' ||
     [clientSteps, addressRules, authentication, limits, entrance].some((list) => list.length > 0) ||
     [...serverSteps, ...steps].some((step) => step.do.some(diverts)) ||
     route.redirect !== null ||

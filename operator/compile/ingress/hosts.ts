@@ -1,6 +1,6 @@
-// Merges all Ingresses with the same host. If two have the same path, the older Ingress has precedence, then the first by
-// namespace/name, then the earlier rule. Each listener has one owner unit for the host, which refers to a rule unit of each
-// Ingress.
+// Merges all members with the same host: Ingresses, and objects of other kinds (member-claims.ts). If two have the same path,
+// the older one has precedence, then the first by namespace/name, then the earlier rule. Each listener has one owner unit for
+// the host, which refers to a rule unit of each member.
 
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { HostMatch, OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
@@ -9,20 +9,22 @@ import { certificateCell, hasCertificate, secretUseCell } from './tls.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { challengedNamespace } from './challenges.ts';
-import { challengedHost, hostMatches, type IngressHostClaim } from './claims.ts';
+import { challengedHost, hostMatches, hostOfKey, type IngressHostClaim, isPrivateKey } from './claims.ts';
 import { hostTlsOf, type HostTlsReading } from './host-tls.ts';
 import { ingressPortCell } from './listeners.ts';
 import { type NginxShare, nginxShares } from './nginx-host.ts';
 import { withPlainOwner } from './nginx-substitutes.ts';
-import { ingressOrigin, oldestOf, servedMembers } from './order.ts';
+import { memberOrigin } from './member-id.ts';
+import { oldestOf, servedMembers } from './order.ts';
 import type { CompiledUnit } from '../result.ts';
 import { isStrict, mayAnswerFor } from '../tenancy/hosts.ts';
 
 export interface HostMember {
-  readonly ingress: string;
+  /** See member-id.ts. */
+  readonly id: string;
   readonly redirect: boolean;
   readonly secrets: readonly string[];
-  /** Paths that other Ingresses have, with the name of the Ingress. */
+  /** Paths that other members have, with the id of the member. */
   readonly lost: Readonly<Record<string, string>>;
   /** The Ingress whose default backend has precedence. Null if this one has it, or none. */
   readonly fallbackLost: string | null;
@@ -30,6 +32,8 @@ export interface HostMember {
   readonly closed: ClosedShare | null;
   /** Absent if no Ingress of the host has to do with ingress-nginx. */
   readonly nginx: NginxShare | undefined;
+  /** An Ingress that protects the whole host with annotations, which cannot be applied to a member of another kind. */
+  readonly guard?: string;
 }
 
 /** Maximum numbers of Ingresses and certificates of a host, because its owner unit has a size limit. */
@@ -56,20 +60,26 @@ export const hostTableCell: CellKind<HostTable> = {
     const taken = new Map<string, string>();
     let fallback: string | null = null;
     const shares = nginxShares(read, key, served);
+    const guards = served.filter(({ nginx }) => nginx?.settings.some(({ protects }) => protects) === true);
     const members = served.map((claim, index): HostMember => {
       const lost: Record<string, string> = {};
-      for (const { at, key: path } of claim.places) {
-        const by = taken.get(path);
-        if (by === undefined) taken.set(path, claim.ingress);
+      for (const { at, key: path, only } of claim.places) {
+        const exact = only === undefined ? path : `${path}\n${only}`;
+        const by = taken.get(exact) ?? taken.get(path);
+        if (by === undefined) taken.set(exact, claim.id);
         else lost[at] = by;
       }
       const fallbackLost = claim.fallback ? fallback : null;
-      if (claim.fallback) fallback ??= claim.ingress;
-      const { ingress, secrets } = claim;
+      if (claim.fallback) fallback ??= claim.id;
+      const { id, secrets } = claim;
       const redirect =
         claim.redirect && (redirected || claim.forcesRedirect === true || secured.has(namespaceOf(claim)));
       const closed = claim.closed ? closedShare(claim, lost, claim.fallback && fallbackLost === null) : null;
-      return { ingress, redirect, secrets, lost, fallbackLost, closed, nginx: shares[index] };
+      const member = { id, redirect, secrets, lost, fallbackLost, closed, nginx: shares[index] };
+      if (guards.length === 0 || memberOrigin(id).kind === 'Ingress') return member;
+      // A younger Ingress of another namespace must not be able to close the route.
+      const guard = guards.find((one) => namespaceOf(one) === namespaceOf(claim) || served.indexOf(one) < index);
+      return guard === undefined ? member : { ...member, guard: guard.id };
     });
     return { members };
   },
@@ -91,7 +101,7 @@ function bounded<T>(all: readonly T[], most: number, isOwn: (one: T) => boolean)
  */
 function namespacesWithTls(read: Reader, host: string, claims: readonly IngressHostClaim[]): ReadonlySet<string> {
   const secured = claims.filter(
-    ({ ingress, tls, unlisted }) => tls || (unlisted === true && hasCertificate(read, ingress, host)),
+    ({ id, tls, unlisted }) => tls || (unlisted === true && hasCertificate(read, id, host)),
   );
   return new Set(secured.map(namespaceOf));
 }
@@ -99,7 +109,7 @@ function namespacesWithTls(read: Reader, host: string, claims: readonly IngressH
 const noNamespaces: ReadonlySet<string> = new Set();
 
 function namespaceOf(claim: IngressHostClaim | undefined): string {
-  return claim?.ingress.slice(0, claim.ingress.indexOf('/')) ?? '';
+  return claim?.id.slice(0, claim.id.indexOf('/')) ?? '';
 }
 
 /** Removes challenges of Ingresses that may not answer them (challenges.ts). Other claims are not filtered. */
@@ -111,31 +121,33 @@ function permitted(read: Reader, key: string): (claim: IngressHostClaim) => bool
   return (claim) => namespace === null || namespace === namespaceOf(claim);
 }
 
-/** The share of an Ingress in a host. Key: `namespace/name key-of-the-claims`. */
+/** The share of a member in a host. Key: `id key-of-the-claims`. */
 export const hostShareCell: CellKind<HostMember | null> = {
   name: 'ingress-host-share',
   level: 7,
   same: sameValue,
   compute(key, read) {
     const space = key.indexOf(' ');
-    const ingress = key.slice(0, space);
+    const id = key.slice(0, space);
     const { members } = read.get(hostTableCell, key.slice(space + 1));
-    return members.find((member) => member.ingress === ingress) ?? null;
+    return members.find((member) => member.id === id) ?? null;
   },
 };
 
-export function ruleName(ingress: string, host: string): string {
-  return `rule/Ingress/${ingress}/${host}`;
+/** `key`: as for the claims. */
+export function ruleName(id: string, key: string): string {
+  const { kind, namespace, name } = memberOrigin(id);
+  return `rule/${kind}/${namespace}/${name}/${key.replace(' ', '/')}`;
 }
 
 /** The variant of a rule that redirects to https. */
-export function redirectName(ingress: string, host: string): string {
-  return `${ruleName(ingress, host)}/redirect`;
+export function redirectName(id: string, host: string): string {
+  return `${ruleName(id, host)}/redirect`;
 }
 
 /** The rule for challenges. */
-export function challengeName(ingress: string, host: string): string {
-  return `${ruleName(ingress, host)}/challenges`;
+export function challengeName(id: string, host: string): string {
+  return `${ruleName(id, host)}/challenges`;
 }
 
 /** The owner units of a host or of its challenges. Key: as for the claims. */
@@ -146,21 +158,20 @@ export const ingressOwnerCell: CellKind<Output> = {
   compute(key, read) {
     const { members } = read.get(hostTableCell, key);
     const challenged = challengedHost(key);
-    const host = challenged ?? key;
-    const sources = members.map(({ ingress }) => sourceOf(ingress));
+    const host = hostOfKey(key);
+    const sources = members.map(({ id }) => sourceOf(id));
     const [first, ...others] = sources;
     if (first === undefined) return { units: [], diagnostics: [] };
     const certificates = certificatesOf(read, host, members);
-    const rules = members.map(({ ingress }) =>
-      challenged === null ? ruleName(ingress, host) : challengeName(ingress, host),
-    );
+    const rules = members.map(({ id }) => (challenged === null ? ruleName(id, key) : challengeName(id, host)));
     const redirects = challenged === null && members.some(({ redirect }) => redirect);
     const redirecting = redirects
-      ? members.map(({ ingress, redirect }, at) => (redirect ? redirectName(ingress, host) : (rules[at] ?? '')))
+      ? members.map(({ id, redirect }, at) => (redirect ? redirectName(id, host) : (rules[at] ?? '')))
       : rules;
     const { tls, diagnostics } = tlsOf(read, host, members);
     const precedence = { rank: 1, createdAt: '', key: host };
-    const units = (['http', 'https'] as const).flatMap((port) => {
+    const ports = isPrivateKey(key) ? (['private'] as const) : (['http', 'https'] as const);
+    const units = ports.flatMap((port) => {
       const listener = read.get(ingressPortCell, port);
       if (listener === null) return [];
       const content = ownerContent(listener, precedence, port === 'http' ? redirecting : rules);
@@ -219,28 +230,28 @@ export function namesOf(host: string, { nginx }: HostMember): HostMatch[] {
 }
 
 function closedRule(member: HostMember, host: string): CompiledUnit[] {
-  const { ingress, closed } = member;
+  const { id, closed } = member;
   if (closed === null) return [];
   const paths = closed.map((path): PathContent => ({ ...openPath, ...path, pipeline: null }));
   const content: RuleContent = { hosts: namesOf(host, member), ipFilter: null, paths };
-  return [emit('rule', ruleName(ingress, host), content, [sourceOf(ingress)])];
+  return [emit('rule', ruleName(id, host), content, [sourceOf(id)])];
 }
 
 /** The owner only depends on which Ingresses take part. Their content is in their rules. */
-function sourceOf(ingress: string): Source {
-  return { origin: ingressOrigin(ingress), inputs: digest(ingress) };
+function sourceOf(id: string): Source {
+  return { origin: memberOrigin(id), inputs: digest(id) };
 }
 
 function tlsOf(read: Reader, host: string, members: readonly HostMember[]): HostTlsReading {
   if (!members.some(({ nginx }) => nginx?.tls === true)) return { tls: undefined, diagnostics: [] };
-  const ingresses = members.map(({ ingress }) => ingress);
+  const ingresses = members.map(({ id }) => id);
   return hostTlsOf(read, host, ingresses);
 }
 
 function certificatesOf(read: Reader, host: string, members: readonly HostMember[]): string[] {
   const secrets = new Set(members.flatMap((member) => member.secrets));
   const carried = [...secrets].filter((secret) => read.get(secretUseCell, secret).carrier === host);
-  const holder = `${members[0]?.ingress.split('/')[0]}/`;
+  const holder = `${members[0]?.id.split('/')[0]}/`;
   return bounded(carried, mostCertificates, (secret) => secret.startsWith(holder))
     .toSorted()
     .map((secret) => {

@@ -24,6 +24,7 @@ import {
   ruleName,
 } from './hosts.ts';
 import { ingressPortCell } from './listeners.ts';
+import { memberTitle } from './member-id.ts';
 import { canaryFindings } from './nginx-canary.ts';
 import { isAffected } from './nginx-host.ts';
 import { plainMatch } from './nginx-paths.ts';
@@ -128,10 +129,10 @@ function ruleUnits(
     const unit = emit('rule', name, content, [source]);
     return plain === contents ? unit : withSubstitute(unit, { ...content, paths: plain.map(adapt) });
   };
-  const rule = unitOf(ruleName(share.ingress, host), (path) => path);
+  const rule = unitOf(ruleName(share.id, host), (path) => path);
   if (!share.redirect) return [rule];
   const { publicHttps: port } = read.get(ingressOptions, '');
-  return [rule, unitOf(redirectName(share.ingress, host), (path) => ({ ...path, redirect: { status: 308, port } }))];
+  return [rule, unitOf(redirectName(share.id, host), (path) => ({ ...path, redirect: { status: 308, port } }))];
 }
 
 /** The Ingress is still sent to proxies, and takes over as soon as the others change. */
@@ -246,7 +247,7 @@ function conflicts(
   const found = paths.flatMap(({ at, path, rule }) => {
     const winner = share.lost[at];
     if (winner === undefined) return [];
-    const who = winner === `${namespace}/${name}` ? 'an earlier path of this Ingress' : `Ingress ${winner}`;
+    const who = winner === `${namespace}/${name}` ? 'an earlier path of this Ingress' : memberTitle(winner);
     const message = `${who} also has ${path.type} ${path.path} ${hostText} and takes precedence, so this path gets no requests`;
     const field = `spec.rules[${rule.index}].http.paths[${path.index}]`;
     return [diagnostic('PathConflict', source.origin, field, message)];

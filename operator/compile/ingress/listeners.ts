@@ -10,7 +10,7 @@ import { emit, type Output, sameOutput } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { ingresses } from './claims.ts';
-import { servedCell } from './class.ts';
+import { isServed } from './class.ts';
 import { ingressOptions } from './options.ts';
 import { certificateCell } from './tls.ts';
 import { portClaims } from '../inputs.ts';
@@ -91,8 +91,8 @@ export const ingressListenerCell: CellKind<Output> = {
 
 /** Whether an Ingress is served, or one with TLS if `tls` is set. */
 function isNeeded(read: Reader, tls: boolean): boolean {
-  for (const [ingress, claim] of read.get(ingresses, '')?.entries() ?? []) {
-    if ((claim.tls || !tls) && read.get(servedCell, `Ingress/${ingress}`).served) return true;
+  for (const [id, claim] of read.get(ingresses, '')?.entries() ?? []) {
+    if ((claim.tls || !tls) && isServed(read, id)) return true;
   }
   return false;
 }

@@ -19,7 +19,7 @@ export function canaryFindings(
   }
   return rules.flatMap(({ host, index, paths }) => {
     const { members } = read.get(hostTableCell, host || anyHost);
-    const stable = members.filter(({ ingress }) => ingress.startsWith(`${origin.namespace}/`));
+    const stable = members.filter(({ id }) => id.startsWith(`${origin.namespace}/`));
     return paths.flatMap((path) => {
       const at = `spec.rules[${index}].http.paths[${path.index}]`;
       const [canary] = stable.flatMap(({ nginx }) => nginx?.canaries[placeKey(path)] ?? []);

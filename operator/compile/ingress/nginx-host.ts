@@ -9,7 +9,8 @@ import { mayHave } from '../tenancy/hosts.ts';
 import { anyHost, canaryClaims, hostMatches, type IngressHostClaim } from './claims.ts';
 import { servedCell } from './class.ts';
 import type { ClaimedSetting } from './nginx-claims.ts';
-import { ingressOrigin, oldestOf } from './order.ts';
+import { memberOrigin } from './member-id.ts';
+import { oldestOf } from './order.ts';
 
 /** A setting of another Ingress. */
 interface ForeignSetting {
@@ -46,23 +47,23 @@ export interface NginxShare {
 /** One share for each of `claims`, which are sorted by age. Empty if the host has nothing to do with ingress-nginx. */
 export function nginxShares(read: Reader, host: string, claims: readonly IngressHostClaim[]): readonly NginxShare[] {
   const canaries = Array.from(read.get(canaryClaims, host)?.entries() ?? [], ([, claim]) => claim).filter(
-    ({ ingress }) => read.get(servedCell, `Ingress/${ingress}`).served,
+    ({ id }) => read.get(servedCell, `Ingress/${id}`).served,
   );
   if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
   const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
   const partlyProtected = new Set(claims.map(({ nginx }) => nginx?.needsAnnotations === true)).size > 1;
   const aliases = aliasesOf(read, host, claims);
-  const settings = claims.flatMap(({ ingress, nginx }, age) =>
-    (nginx?.settings ?? []).map((setting) => ({ ...setting, of: ingress, age })),
+  const settings = claims.flatMap(({ id, nginx }, age) =>
+    (nginx?.settings ?? []).map((setting) => ({ ...setting, of: id, age })),
   );
-  const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.ingress ?? '';
+  const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.id ?? '';
   // The server snippet of a younger Ingress needs those requests for its own locations.
   const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
   return claims.map((claim, age): NginxShare => {
-    const own = canaries.filter(({ ingress }) => isNeighbour(ingress, claim.ingress));
+    const own = canaries.filter(({ id }) => isNeighbour(id, claim.id));
     const matched = claim.places.flatMap(({ key }) => {
       const canary = own.find(({ places }) => places.includes(key));
-      return canary === undefined ? [] : [[key, canary.ingress] as const];
+      return canary === undefined ? [] : [[key, canary.id] as const];
     });
     return {
       regexp,
@@ -97,9 +98,9 @@ const mostAliases = 512;
 /** The namespace that has the host may give it further names, unless they are hosts of their own. */
 function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim[]): string[] {
   if (hostMatches(host).length === 0) return [];
-  const names = claims.flatMap(({ ingress, nginx }) => {
-    if (nginx === undefined || !isNeighbour(ingress, claims[0]?.ingress ?? '')) return [];
-    const claimant = { object: ingressOrigin(ingress), createdAt: youngest };
+  const names = claims.flatMap(({ id, nginx }) => {
+    if (nginx === undefined || !isNeighbour(id, claims[0]?.id ?? '')) return [];
+    const claimant = { object: memberOrigin(id), createdAt: youngest };
     return nginx.aliases.filter(
       (alias) => oldestOf(read, alias) === null && mayHave(read, claimant, hostMatches(alias)[0] ?? null),
     );
@@ -111,7 +112,7 @@ function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim
 const youngest = '9999-12-31T23:59:59Z';
 
 function settingsFor(
-  { ingress, nginx }: IngressHostClaim,
+  { id, nginx }: IngressHostClaim,
   age: number,
   all: readonly (ClaimedSetting & { readonly of: string; readonly age: number })[],
 ): Pick<NginxShare, 'inherited' | 'overruled' | 'unreached'> {
@@ -119,7 +120,7 @@ function settingsFor(
   const overruled: ForeignSetting[] = [];
   const unreached: NginxShare['unreached'][number][] = [];
   for (const [key, rivals] of Map.groupBy(all, (setting) => setting.key)) {
-    const first = rivals.find(({ of }) => isNeighbour(of, ingress));
+    const first = rivals.find(({ of }) => isNeighbour(of, id));
     if (first === undefined) {
       const guard = rivals.find(({ protects }) => protects);
       if (guard !== undefined) unreached.push({ key, of: guard.of, closes: guard.age < age });

@@ -21,7 +21,7 @@ import { type Canary, NginxPipelines, type Wanted } from './nginx-pipelines.ts';
 import { mayLeaveRoute, pathLocations } from './nginx-snippets.ts';
 import { needsAnnotations } from './nginx-substitutes.ts';
 import { ingressOptions } from './options.ts';
-import { ingressOrigin } from './order.ts';
+import { memberOrigin } from './member-id.ts';
 
 interface HostShare {
   readonly host: string;
@@ -140,7 +140,7 @@ export class NginxRoutes {
 
   private canaryOf(ingress: string | undefined, host: string, key: string): Canary | undefined {
     if (ingress === undefined) return undefined;
-    const { namespace, name } = ingressOrigin(ingress);
+    const { namespace, name } = memberOrigin(ingress);
     const parsed = find(this.read, 'Ingress', namespace, name);
     const { canaryRules, nginx } = parsed?.object?.spec ?? {};
     const paths = (canaryRules ?? []).flatMap((rule) => ((rule.host || anyHost) === host ? rule.paths : []));

@@ -1,36 +1,37 @@
-// The Ingresses with the same host, sorted by age.
+// The members of a host table, sorted by age.
 
-import type { Origin } from '#proxy/contract/units.ts';
 import type { Reader } from '../graph.ts';
-import { challengedHost, closedHostClaims, hostMatches, type IngressHostClaim, ingressHostClaims } from './claims.ts';
-import { servedCell } from './class.ts';
+import {
+  challengedHost,
+  closedHostClaims,
+  hostMatches,
+  hostOfKey,
+  type IngressHostClaim,
+  ingressHostClaims,
+} from './claims.ts';
+import { isServed } from './class.ts';
+import { memberOrigin } from './member-id.ts';
 import { mayHave } from '../tenancy/hosts.ts';
 
 export interface Holder {
   readonly createdAt: string;
-  /** `namespace/name`. */
+  /** See member-id.ts. */
   readonly name: string;
 }
 
 type Member = [member: string, claim: IngressHostClaim];
 
-/** The Ingresses of our class that may use the host. The key is that of the claims. */
+/** The members of our class that may use the host. The key is that of the claims. */
 export function* servedMembers(read: Reader, key: string): Generator<Member> {
-  const [match = null] = hostMatches(key);
+  const [match = null] = hostMatches(hostOfKey(key));
   const isChallenge = challengedHost(key) !== null;
   for (const member of inOrder(read, key)) {
-    const [order, { ingress }] = member;
-    if (!read.get(servedCell, `Ingress/${ingress}`).served) continue;
-    if (isChallenge || mayHave(read, { object: ingressOrigin(ingress), createdAt: createdAtOf(order) }, match)) {
+    const [order, { id }] = member;
+    if (!isServed(read, id)) continue;
+    if (isChallenge || mayHave(read, { object: memberOrigin(id), createdAt: createdAtOf(order) }, match)) {
       yield member;
     }
   }
-}
-
-/** `ingress`: `namespace/name`. */
-export function ingressOrigin(ingress: string): Origin {
-  const slash = ingress.indexOf('/');
-  return { kind: 'Ingress', namespace: ingress.slice(0, slash), name: ingress.slice(slash + 1) };
 }
 
 /** Keys of members start with the creation time (claims.ts). */
@@ -39,8 +40,8 @@ function createdAtOf(member: string): string {
 }
 
 export function oldestOf(read: Reader, key: string): Holder | null {
-  for (const [member, { ingress }] of servedMembers(read, key)) {
-    return { createdAt: createdAtOf(member), name: ingress };
+  for (const [member, { id }] of servedMembers(read, key)) {
+    return { createdAt: createdAtOf(member), name: id };
   }
   return null;
 }

@@ -10,7 +10,8 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { secretUses, tlsHostClaims } from './claims.ts';
-import { servedCell } from './class.ts';
+import { isServed } from './class.ts';
+import { memberTitle } from './member-id.ts';
 import { ingressOptions } from './options.ts';
 import { oldestOf } from './order.ts';
 import type { Place } from '../references.ts';
@@ -24,21 +25,21 @@ const tlsHostCell: CellKind<string> = {
   compute(host, read) {
     let unruled = '';
     const holder = oldestOf(read, host)?.name;
-    for (const [, { ingress, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
-      if (!read.get(servedCell, `Ingress/${ingress}`).served) continue;
-      if (holder !== undefined && namespaceOf(holder) !== namespaceOf(ingress)) continue;
+    for (const [, { id, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
+      if (!isServed(read, id)) continue;
+      if (holder !== undefined && namespaceOf(holder) !== namespaceOf(id)) continue;
       const secret = typeof named === 'string' ? named : named.find((one) => isValidFor(read, one, host));
       if (secret === undefined) continue;
-      if (ruled) return `${ingress} ${secret}`;
-      if (unruled === '') unruled = `${ingress} ${secret}`;
+      if (ruled) return `${id} ${secret}`;
+      if (unruled === '') unruled = `${id} ${secret}`;
     }
     return unruled;
   },
 };
 
 /** For a host that no TLS entry of the Ingress lists: one of its certificates, or the default one, is valid for it. */
-export function hasCertificate(read: Reader, ingress: string, host: string): boolean {
-  if (read.get(tlsHostCell, host).startsWith(`${ingress} `)) return true;
+export function hasCertificate(read: Reader, id: string, host: string): boolean {
+  if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
   const { defaultCertificate } = read.get(ingressOptions, '');
   return defaultCertificate !== null && isValidFor(read, defaultCertificate, host);
 }
@@ -48,8 +49,8 @@ function isValidFor(read: Reader, secret: string, host: string): boolean {
   return 'pair' in reading && covers(reading.pair.names, host);
 }
 
-function namespaceOf(ingress: string): string {
-  return ingress.slice(0, ingress.indexOf('/'));
+function namespaceOf(id: string): string {
+  return id.slice(0, id.indexOf('/'));
 }
 
 interface SecretUseState {
@@ -68,10 +69,10 @@ export const secretUseCell: CellKind<SecretUseState> = {
     const names = new Set<string>();
     let carrier: string | null = null;
     for (const [, use] of read.get(secretUses, secret)?.entries() ?? []) {
-      if (!read.get(servedCell, `Ingress/${use.ingress}`).served) continue;
+      if (!isServed(read, use.id)) continue;
       carrier ??= use.carrier;
       for (const host of use.hosts) {
-        if (read.get(tlsHostCell, host) === `${use.ingress} ${secret}`) names.add(host);
+        if (read.get(tlsHostCell, host) === `${use.id} ${secret}`) names.add(host);
       }
     }
     return { names: [...names].toSorted(), carrier };
@@ -106,11 +107,11 @@ const mostNamed = 8;
  * Findings about hosts for which another Ingress provides the certificate. The message names that Ingress, which clients can
  * see anyway, but not its Secret.
  */
-export function lostHosts(read: Reader, ingress: string, hosts: readonly string[], place: SecretPlace): Diagnostic[] {
+export function lostHosts(read: Reader, id: string, hosts: readonly string[], place: SecretPlace): Diagnostic[] {
   const winners = new Map<string, string[]>();
   for (const host of hosts) {
     const [winner = '', secret = ''] = read.get(tlsHostCell, host).split(' ');
-    if (winner === ingress || secret === place.secret) continue;
+    if (winner === id || secret === place.secret) continue;
     const lost = winners.get(winner);
     if (lost === undefined) winners.set(winner, [host]);
     else lost.push(host);
@@ -121,7 +122,7 @@ export function lostHosts(read: Reader, ingress: string, hosts: readonly string[
     const message =
       winner === ''
         ? `${named} ${lost.length === 1 ? 'belongs' : 'belong'} to another namespace, so clients do not get this certificate there`
-        : `Ingress ${winner} also has a certificate for ${named} and takes precedence, so clients get that one`;
+        : `${memberTitle(winner)} also has a certificate for ${named} and takes precedence, so clients get that one`;
     return diagnostic('HostConflict', place.object, place.path, message);
   });
 }

@@ -11,6 +11,7 @@ import type { InputKind } from '../graph.ts';
 import type { Group } from '../group.ts';
 import { hostsOf } from '../host-matches.ts';
 import { hostMatches, hostsOfIngress } from '../ingress/claims.ts';
+import type { RouteMember } from '../ingress/member-claims.ts';
 
 export const otherHosts = '*';
 
@@ -72,8 +73,21 @@ interface MemberClaim {
 
 export function areaClaimsOf(object: TypedObject<'HTTPServer'> | TypedObject<'Ingress'>): MemberClaim[] {
   const { kind, namespace, name, createdAt } = object;
-  const origin = { kind, namespace, name };
-  return [...areasOf(object)].flatMap((area) => {
+  const matches = object.kind === 'HTTPServer' ? matchesOfServer(object) : matchesOfIngress(object);
+  return claimsFor({ kind, namespace, name }, createdAt, matches);
+}
+
+export function memberAreaClaims({ origin, createdAt, hosts }: RouteMember): MemberClaim[] {
+  return claimsFor(
+    origin,
+    createdAt,
+    hosts.map(({ host }) => hostMatches(host)[0] ?? null),
+  );
+}
+
+function claimsFor(origin: Origin, createdAt: string, matches: readonly (HostMatch | null)[]): MemberClaim[] {
+  const areas = new Set(matches.map(areaOf).filter((area) => area !== null));
+  return [...areas].flatMap((area) => {
     const claim = {
       // Joined, because a text that a template makes stays in pieces, which are slow to compare.
       member: [seniority(origin, createdAt), area].join(' '),
@@ -85,11 +99,6 @@ export function areaClaimsOf(object: TypedObject<'HTTPServer'> | TypedObject<'In
     if (domain !== null && area.startsWith('.')) made.push({ kind: wildcardClaims, key: domain, ...claim });
     return made;
   });
-}
-
-function areasOf(object: TypedObject<'HTTPServer'> | TypedObject<'Ingress'>): ReadonlySet<string> {
-  const matches = object.kind === 'HTTPServer' ? matchesOfServer(object) : matchesOfIngress(object);
-  return new Set(matches.map(areaOf).filter((area) => area !== null));
 }
 
 function matchesOfServer({ spec }: TypedObject<'HTTPServer'>): (HostMatch | null)[] {

@@ -8,6 +8,7 @@ import type { Reader } from '../graph.ts';
 import { hostsOf, hostText } from '../host-matches.ts';
 import { hostMatches } from '../ingress/claims.ts';
 import type { Parsed } from '../inputs.ts';
+import { routeMemberOf } from '../route-members.ts';
 import { areaOf, otherHosts, seniority } from './areas.ts';
 import { holderAgainst, namespaceOfName } from './holders.ts';
 import { tenancyInput } from './options.ts';
@@ -103,10 +104,14 @@ export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant
 
 /** Findings about an object's hosts that belong to others. The compiler need not know the object. */
 export function lostHostsOf(read: Reader, { object, source }: Parsed): readonly Diagnostic[] {
-  if (object?.kind !== 'HTTPServer' && object?.kind !== 'Ingress') return [];
+  if (object === null) return [];
   // An object that is being created has no timestamp yet and counts as the youngest.
   const claimant = { object: source.origin, createdAt: object.createdAt === '' ? '9999' : object.createdAt };
   if (object.kind === 'HTTPServer') return lostHosts(read, object.spec, claimant)?.diagnostics ?? [];
+  if (object.kind !== 'Ingress') {
+    const hosts = routeMemberOf(object)?.hosts ?? [];
+    return hosts.flatMap(({ host, field }) => hostRefusal(read, claimant, hostMatches(host)[0] ?? null, field) ?? []);
+  }
   return object.spec.rules.flatMap(({ host, index, paths }) => {
     // A host for challenges alone is not claimed.
     if (paths.length > 0 && paths.every(({ challenge }) => challenge)) return [];
