@@ -6,7 +6,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
-import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
+import { classNameOf, defaultClassName, hasClass, isOfClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
 import { withoutEffect } from '#operator/resources/finding.ts';
 import { isMisspelt } from '#operator/resources/inspect.ts';
@@ -20,7 +20,7 @@ export function editJudge(compiling: CompilerOptions = { portMode: 'files' }): E
   const { className = defaultClassName } = compiling;
   return (known, edited) => {
     const whose = classOf(edited);
-    if (whose !== classOf(known) || (edited.kind === 'HTTPServer' && whose !== className)) return [];
+    if (whose !== classOf(known) || !isOfClass(edited, className)) return [];
     const errors = errorsOf(edited, compiling);
     if (errors.length === 0 || newFindings(errors, errorsOf(known, compiling)).length === 0) return [];
     const { kind, namespace, name } = edited;
@@ -32,7 +32,7 @@ export function editJudge(compiling: CompilerOptions = { portMode: 'files' }): E
 }
 
 function classOf({ kind, spec, annotations }: RawObject): string {
-  if (kind === 'HTTPServer') return classNameOf(spec);
+  if (hasClass(kind)) return classNameOf(spec);
   return kind === 'Ingress' ? JSON.stringify([spec['ingressClassName'], annotations[legacyClassAnnotation]]) : '';
 }
 

@@ -10,7 +10,7 @@
 
 import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
 import { isNginxClass, noNginxClass } from '#operator/nginx/options.ts';
-import { classNameOf } from '#operator/resources/class-name.ts';
+import { isOfClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
 import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -149,8 +149,7 @@ function findingsOf({ object, strays }: Reading, { find, compiler }: JudgeKit): 
 
 function isOurs({ kind }: ResourceKind, object: Mapping, kit: JudgeKit): boolean {
   const spec = isMapping(object['spec']) ? object['spec'] : {};
-  if (kind === 'HTTPServer') return classNameOf(spec) === kit.className;
-  if (kind !== 'Ingress') return true;
+  if (kind !== 'Ingress') return isOfClass({ kind, spec }, kit.className);
   const named = spec['ingressClassName'];
   const stated = [named, legacyClassOf(object)].find((name) => typeof name === 'string') ?? null;
   if (isNginxClass(kit.compiler.ingress?.nginx ?? noNginxClass, stated)) return true;
@@ -166,8 +165,8 @@ function legacyClassOf({ metadata }: Mapping): unknown {
   return isMapping(annotations) ? annotations[legacyClassAnnotation] : undefined;
 }
 
-/** Findings that can be fixed elsewhere later: ports are configured in the chart. */
-const notYet: ReadonlySet<DiagnosticCode> = new Set(['PortNotExposed']);
+/** Findings that can be fixed elsewhere later: ports and runtimes are configured in the chart. */
+const notYet: ReadonlySet<DiagnosticCode> = new Set(['PortNotExposed', 'UnsupportedRuntime']);
 
 /**
  * An unknown field is a warning on a stored object, so that a rollback breaks nothing. At admission it is denied,

@@ -41,6 +41,12 @@ function references({ kind, spec }: RawObject): Iterable<Reference> {
       return ofPipeline(spec);
     case 'Ingress':
       return ofIngress(spec);
+    case 'FunctionSpec':
+      return named(field(spec['route'], 'pipelineRef'), 'name', {
+        kind: 'Pipeline',
+        path: 'spec.route.pipelineRef.name',
+        result: 'the route answers 503',
+      });
     default:
       return [];
   }
@@ -67,6 +73,7 @@ function* ofPipeline(spec: unknown): Generator<Reference> {
     const at = `spec.filters[${i}]`;
     const result = 'the pipeline answers 503';
     yield* named(field(filter, 'filterRef'), 'name', { kind: 'Filter', path: `${at}.filterRef.name`, result });
+    yield* named(filter, 'function', { kind: 'FunctionSpec', path: `${at}.function`, result });
     for (const [j, pool] of entries(filter, 'pools')) {
       const service = field(pool, 'service');
       // For a Service in another namespace, existence alone is not enough.

@@ -5,10 +5,12 @@ import { z } from 'zod';
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { compilerOptionsOf } from '#operator/settings/compiler.ts';
 import { fleetFields, ingressPortFault } from '#operator/settings/fleet.ts';
+import { functionFields } from '#operator/settings/functions.ts';
 import { ingressFields } from '#operator/settings/ingress.ts';
 import { referenceFields } from '#operator/settings/references.ts';
 import { tenancyFields } from '#operator/settings/tenancy.ts';
 import { flagOf, oneOf, readSettings, SettingsError, unknownFlag } from '#proxy/process/flags.ts';
+import type { OperatorPlace } from './operator-flags.ts';
 import type { Terminal } from './terminal.ts';
 
 const listField = z.string().transform((text) => text.split(',').filter((name) => name !== ''));
@@ -35,6 +37,7 @@ export const commandFields = {
     .describe('release to take the flags of the operator from, as name or namespace/name, if the cluster has several'),
   ...referenceFields,
   ...tenancyFields,
+  ...functionFields,
   ...ingressFields,
   ...fleetFields,
 };
@@ -54,8 +57,13 @@ export interface CommandArguments<S = CommandSettings> {
   /** Because a flag says so. */
   readonly clusterNamed: boolean;
   /** Returns the settings and compile options, using an operator's flags for those that were not given. */
-  readonly adopt: (flags: readonly string[]) => { readonly settings: S; readonly compiler: CompilerOptions };
+  readonly adopt: (
+    flags: readonly string[],
+    operator?: OperatorPlace,
+  ) => { readonly settings: S; readonly compiler: CompilerOptions };
 }
+
+const usualOperator: OperatorPlace = { release: 'easegress', podNamespace: '' };
 
 const short: Readonly<Record<string, string>> = { '-f': '--files', '-o': '--output', '-n': '--namespace' };
 
@@ -81,9 +89,12 @@ export function readArguments<F extends typeof commandFields>(
   if (words.length > mostWords) {
     throw new SettingsError(`unexpected argument ${words[mostWords] ?? ''}; use -f for files and folders`);
   }
-  const adopt = (flags: readonly string[]): { settings: z.infer<typeof schema>; compiler: CompilerOptions } => {
+  const adopt = (
+    flags: readonly string[],
+    operator = usualOperator,
+  ): { settings: z.infer<typeof schema>; compiler: CompilerOptions } => {
     const adopted = readSettings(schema, [...flags, ...rest], env);
-    const shared = { ...(adopted as CommandSettings), kubernetes: cluster };
+    const shared = { ...(adopted as CommandSettings), kubernetes: cluster, ...operator };
     const fault = ingressPortFault(shared);
     if (fault !== null) throw new SettingsError(fault.message);
     return { settings: adopted, compiler: compilerOptionsOf(shared) };

@@ -5,7 +5,15 @@ import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { z } from 'zod';
 
+/** The operator's own `--release` and `--pod-namespace`. The commands' `--release` selects an operator instead. */
+export interface OperatorPlace {
+  readonly release: string;
+  readonly podNamespace: string;
+}
+
 export interface OperatorFlags {
+  /** Absent if there is no operator. */
+  readonly place?: OperatorPlace;
   readonly flags: readonly string[];
   /** `` = nothing to say. */
   readonly note: string;
@@ -19,6 +27,9 @@ const taken = [
   '--default-certificate',
   '--external-names',
   '--fleet-ports',
+  '--function-namespaces',
+  '--function-runtimes',
+  '--function-service-accounts',
   '--ingress-class',
   '--ingress-controller',
   '--ingress-ports',
@@ -81,7 +92,8 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
   }
   const { args } = one.spec.template.spec.containers.find((container) => container.name === 'operator') ?? { args: [] };
   const flags = args.filter((arg) => taken.includes(arg.split('=')[0] ?? '')).map((arg) => arg.replaceAll('$$(', '$('));
-  return { flags, note: '' };
+  const prefix = args.find((arg) => arg.startsWith('--release='))?.slice('--release='.length) ?? 'easegress';
+  return { flags, note: '', place: { release: prefix, podNamespace: one.metadata.namespace } };
 }
 
 function titleOf({ namespace, name, labels }: z.infer<typeof deployments>['items'][number]['metadata']): string {

@@ -79,10 +79,10 @@ type Known = ClusterReading & ReturnType<CommandArguments['adopt']>;
 
 async function readClusterOrSay(asked: CommandArguments, terminal: Terminal): Promise<Known> {
   using client = await openClientOrSay(asked, terminal);
-  const { flags, note } = await readOperatorFlags(client, asked.settings.release);
+  const { flags, note, place } = await readOperatorFlags(client, asked.settings.release);
   const tell = (text: string): void => terminal.err(lines([`note: ${text}`]));
   if (note !== '') tell(note);
-  const adopted = asked.adopt(flags);
+  const adopted = asked.adopt(flags, place);
   const { namespace: named } = asked.settings;
   const reading = await readCluster(client, { ...adopted.settings, nginx: adopted.compiler.ingress?.nginx }, named);
   const watched = namespacesIn(flags);

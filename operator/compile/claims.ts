@@ -9,6 +9,7 @@ import type { Output } from './emit.ts';
 import { classClaims, ingressClaims, type IngressClaimValue, ingressHostClaims } from './ingress/claims.ts';
 import { ingressOwnerCell } from './ingress/hosts.ts';
 import { memberClaims } from './ingress/member-claims.ts';
+import { functionRevisions, type RevisionClaim, revisionClaim } from './functions/revisions.ts';
 import { referenceGrants } from './grants.ts';
 import type { CellKind, InputKind } from './graph.ts';
 import type { Group } from './group.ts';
@@ -21,7 +22,14 @@ import { serviceUses, sliceUses } from './tenancy/addresses.ts';
 import { type AreaClaim, areaClaimsOf, memberAreaClaims } from './tenancy/areas.ts';
 import type { Tenancy } from './tenancy/options.ts';
 
-type ClaimValue = SourcedPortClaim | Origin | EndpointSliceSpec | ReferenceGrantSpec | IngressClaimValue | AreaClaim;
+type ClaimValue =
+  | SourcedPortClaim
+  | Origin
+  | EndpointSliceSpec
+  | ReferenceGrantSpec
+  | IngressClaimValue
+  | AreaClaim
+  | RevisionClaim;
 
 export interface Claim {
   readonly kind: InputKind<Group<never> | null>;
@@ -67,6 +75,8 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
   if (object?.kind === 'ReferenceGrant') {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
   }
+  const revision = object?.kind === 'ControllerRevision' ? revisionClaim(object) : null;
+  if (revision !== null) add(functionRevisions, revision);
   const routed = routeMemberOf(object);
   if (tenancy === 'strict' && routed !== null) for (const claim of memberAreaClaims(routed)) add(claim.kind, claim);
   const hosted = object?.kind === 'Ingress' ? ingressClaims(object) : routed === null ? [] : memberClaims(routed);

@@ -8,7 +8,7 @@
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
-import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
+import { defaultClassName, isOfClass } from '#operator/resources/class-name.ts';
 import { readableAnnotations } from '#operator/resources/ingress-annotations.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -17,6 +17,8 @@ import { type Claim, claimId, claimsOf } from './claims.ts';
 import { digest, type Output, sameOutput, sameUnit, specDigest } from './emit.ts';
 import { moduleNamespace } from './filter-code.ts';
 import { type Fleet, fleetInput, fleetListenerCell } from './fleet.ts';
+import { functionCell } from './functions/functions.ts';
+import { allowedFunction, type FunctionOptions, functionOptions, functionsOfFiles } from './functions/options.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
 import { namedFiles, objects, type Parsed } from './inputs.ts';
@@ -53,10 +55,12 @@ export interface Compiler {
 type PortMode = { readonly portMode: 'files' } | { readonly portMode: 'fleet'; readonly fleet: Fleet };
 
 export type CompilerOptions = PortMode & {
-  /** HTTPServers of other classes are ignored. */
+  /** HTTPServers and functions of other classes are ignored. */
   readonly className?: string;
   /** Defaults to the options for a folder of manifests. */
   readonly ingress?: IngressOptions;
+  /** Defaults to the options for a folder of manifests. */
+  readonly functions?: FunctionOptions;
   /** Absent = `trusted`. */
   readonly tenancy?: Tenancy;
   /** In a cluster: the namespace whose ConfigMaps may contain modules of filters. Absent = none. */
@@ -76,6 +80,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   const groups = new Map<string, Group<unknown>>();
   const outputs = createOutputs();
   if (options.ingress !== undefined) graph.set(ingressOptions, '', options.ingress);
+  if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
   for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
@@ -145,13 +150,14 @@ function read(object: RawObject, content: Content, options: CompilerOptions): Kn
   const { className = defaultClassName, portMode, tenancy = 'trusted' } = options;
   const { kind, namespace, name } = object;
   const { spec, annotations, imported } = content;
-  const ours = kind !== 'HTTPServer' || classNameOf(spec) === className;
-  const { value, diagnostics } = ours
+  const ours = isOfClass(object, className);
+  const result = ours
     ? parseObject(
         { ...object, ...content },
         { defaultCertificate: portMode === 'fleet', nginx: options.ingress?.nginx },
       )
     : nobodys;
+  const { value, diagnostics } = allowedFunction(result, options.functions ?? functionsOfFiles, tenancy);
   const source = { origin: { kind, namespace, name }, inputs: inputsOf(spec, annotations) };
   const stated = value?.kind === 'HTTPServer' ? statedBy(spec) : nothingStated;
   const parsed: Parsed = { object: value, diagnostics: content.refusedEdit ?? diagnostics, source, stated, imported };
@@ -209,6 +215,7 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   HTTPServer: serverCell,
   Pipeline: pipelineCell,
   GlobalFilter: globalFilterCell,
+  FunctionSpec: functionCell,
   Ingress: ingressCell,
   IngressClass: classCell,
 };

@@ -11,6 +11,7 @@ import { isObjectName } from '#proxy/primitives/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline.ts';
 import { emit, type Output, sameOutput, type Source } from './emit.ts';
 import { compileFlow } from './flow.ts';
+import { functionNamed } from './functions/target.ts';
 import type { CellKind, Reader } from './graph.ts';
 import { objects, type Parsed } from './inputs.ts';
 import { policyWarnings } from './policy-warnings.ts';
@@ -359,7 +360,7 @@ type ResolvedFilter =
       readonly spec: Readonly<Record<string, unknown>>;
       readonly schema: NonNullable<ReturnType<typeof filterSchemas.get>>;
       readonly imported: boolean;
-      /** The Filter object, if the entry refers to one. */
+      /** The Filter or FunctionSpec, if the entry refers to one. */
       readonly from: Source | null;
     }
   | { readonly missing: Diagnostic };
@@ -383,5 +384,10 @@ function resolve(
   const schema = filterSchemas.get(kind);
   // Parsing refuses unknown kinds, so a missing schema is a bug.
   if (schema === undefined) throw new Error(`no schema for filter kind ${kind}`);
-  return { kind, spec, schema, imported, from };
+  if (schema.expandsTo === undefined) return { kind, spec, schema, imported, from };
+  const target = functionNamed(read, String(spec['function']), { ...place, path: `${place.path}.function` });
+  if ('missing' in target) return target;
+  // The pipeline behind the route of a function already has it as its source.
+  if (input.source.origin.kind !== 'FunctionSpec') from ??= target.source;
+  return { kind, spec: target.spec, schema: schema.expandsTo, imported: false, from };
 }

@@ -1,4 +1,4 @@
-// The class of an HTTPServer, which selects its gateway. Several gateways can share a cluster, and each ignores the objects
+// The class of an HTTPServer or FunctionSpec, which selects its gateway. Several gateways can share a cluster, and each ignores the objects
 // of the others. The class is read even if the object has errors.
 
 export const defaultClassName = 'easegress';
@@ -7,4 +7,16 @@ export const defaultClassName = 'easegress';
 export function classNameOf(spec: Readonly<Record<string, unknown>>): string {
   const { className } = spec;
   return typeof className === 'string' && className !== '' ? className : defaultClassName;
+}
+
+export function hasClass(kind: string): boolean {
+  return kind === 'HTTPServer' || kind === 'FunctionSpec';
+}
+
+/** True for kinds without a class. */
+export function isOfClass(
+  { kind, spec }: { readonly kind: string; readonly spec: Readonly<Record<string, unknown>> },
+  className: string,
+): boolean {
+  return !hasClass(kind) || classNameOf(spec) === className;
 }

@@ -4,6 +4,7 @@
 import { parseObjectName } from '#operator/nginx/keys.ts';
 import { configMapOptions, type NginxOptions } from '#operator/nginx/options.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
+import { functionReferences } from './function-references.ts';
 import { hasNginxClass } from './nginx-class.ts';
 import type { RawObject } from './object.ts';
 
@@ -22,7 +23,7 @@ export function configMapReferences(object: RawObject, nginx?: NginxOptions): re
     ];
     return [...new Set(named.map((one) => `${one.namespace ?? namespace}/${one.name}`))];
   }
-  if (!kinds.has(kind)) return [];
+  if (!kinds.has(kind)) return functionReferences(object, 'ConfigMap').map((name) => `${namespace}/${name}`);
   const found = new Set<string>();
   collect(spec, namespace, found);
   return [...found];

@@ -135,9 +135,11 @@ export const functionSpecSchema = z
       .strictObject({
         ingressClass: text("Ingress class of the Knative Service. Default: Knative's own default.", 253).default(''),
         annotations: map(text('Value.', 4096), 32, 'Further annotations for the revisions in Knative.').default({}),
-        hostSuffix: requiredText('The function gets the host `<name>.<namespace>.<hostSuffix>`.', 128).default(
-          'svc.cluster.local',
-        ),
+        hostSuffix: requiredText('Proxies call the Knative Service at `<name>.<namespace>.<hostSuffix>`.', 128)
+          .refine((suffix) => /^(?:[a-z\d-]+\.)*[a-z][a-z\d-]*$/.test(suffix) && URL.canParse(`http://${suffix}`), {
+            error: 'a domain such as `svc.cluster.local`',
+          })
+          .default('svc.cluster.local'),
       })
       .meta({ description: 'Settings for `runtime: knative`.' })
       .prefault({}),

@@ -4,17 +4,17 @@
 import { isElsewhere, type SourcedText, sourcesIn, type SourceUse } from '#proxy/primitives/sourced-text.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
-import { classNameOf } from './class-name.ts';
+import { isOfClass } from './class-name.ts';
+import { functionReferences } from './function-references.ts';
 import type { RawObject } from './object.ts';
 
 /** Above the limits of all schemas. Further references are ignored. */
 const most = 1024;
 
-/** `namespace/name`, without duplicates. Ignores HTTPServers of other classes than `className`. */
-export function secretReferences(
-  { kind, namespace, spec, annotations }: RawObject,
-  className?: string,
-): readonly string[] {
+/** `namespace/name`, without duplicates. Ignores objects of other classes than `className`. */
+export function secretReferences(object: RawObject, className?: string): readonly string[] {
+  if (className !== undefined && !isOfClass(object, className)) return [];
+  const { kind, namespace, spec, annotations } = object;
   const names = new Set<string>();
   const add = (name: unknown, of: unknown): void => {
     if (typeof name !== 'string' || name === '' || names.size >= most) return;
@@ -24,9 +24,10 @@ export function secretReferences(
     for (const named of objectsNamed(annotations, 'Secret')) add(named.name, named.namespace);
     // `tls` can only refer to Secrets in the same namespace.
     for (const entry of entries(spec['tls'])) add(entry['secretName'], namespace);
-  } else if (kind === 'HTTPServer' && (className === undefined || classNameOf(spec) === className)) {
+  } else if (kind === 'HTTPServer') {
     for (const entry of entries(spec['certificateRefs'])) add(entry['name'], entry['namespace']);
   } else {
+    for (const name of functionReferences(object, 'Secret')) add(name, namespace);
     for (const { source } of filterSources(kind, spec)) {
       if (source.secretKeyRef !== undefined) add(source.secretKeyRef.name, source.secretKeyRef.namespace);
     }

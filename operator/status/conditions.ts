@@ -84,6 +84,7 @@ const aboutServing: ReadonlySet<DiagnosticCode> = new Set([
   'PortNotExposed',
   'EarlierVersionServed',
   'CanaryNotServed',
+  'RuntimeNeedsCluster',
 ] as const);
 
 export function conditionsOf(input: ConditionInput): readonly Condition[] {

@@ -23,9 +23,14 @@ export const functionDiagnostics = {
   UnsupportedRuntime: {
     severity: 'error',
     title: 'Runtime is not enabled',
-    cause:
-      'Functions are not enabled for this namespace or runtime, or the function needs a cluster and runs from a folder. It gets no route.',
+    cause: 'Functions are not enabled for this namespace or runtime. The function gets no route.',
     remedy: 'Ask the administrator to set the values of the chart that the message names.',
+  },
+  RuntimeNeedsCluster: {
+    severity: 'warning',
+    title: 'Function needs a cluster',
+    cause: 'Only inline functions run from a folder of manifests. The function is checked, but gets no route.',
+    remedy: 'Apply the object to a cluster, or use `runtime: inline`.',
   },
   RouteConflict: {
     severity: 'error',

@@ -44,7 +44,7 @@ import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 
 export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
 export { balancingPolicies } from './load-balance-schema.ts';
-export { requestChangesSchema } from './request-adaptor/schema.ts';
+export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';
 export { splitAuthUrl } from './forward-auth/schema.ts';
 export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';

@@ -952,7 +952,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 128
-                      description: The function gets the host `<name>.<namespace>.<hostSuffix>`.
+                      description: Proxies call the Knative Service at `<name>.<namespace>.<hostSuffix>`.
                   description: 'Settings for `runtime: knative`.'
                   x-kubernetes-preserve-unknown-fields: true
               required:

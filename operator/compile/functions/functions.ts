@@ -1,0 +1,147 @@
+// Units and findings of a FunctionSpec.
+//
+//   FunctionSpec ─┬─▶ member.ts ─▶ host tables ─▶ a rule for each host (here)
+//   revisions ────┼─▶ target.ts ─▶ route-pipeline.ts ─▶ pipeline, and an upstream for each revision      to proxies
+//   Secrets ──────┴─▶ runner-units.ts ─▶ code and environment of each inline revision                    to runners
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { openPath } from '#proxy/contract/open-path.ts';
+import type { PathContent } from '#proxy/contract/units.ts';
+import { tagHeader } from '#proxy/filters/schemas.ts';
+import { routeHosts, routePath } from '#operator/resources/function-route.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { type Output, sameOutput, type Source } from '../emit.ts';
+import type { CellKind, Reader } from '../graph.ts';
+import { anyHost } from '../ingress/claims.ts';
+import type { HostMember } from '../ingress/hosts.ts';
+import type { MemberHost, RouteMember } from '../ingress/member-claims.ts';
+import { memberId, memberTitle } from '../ingress/member-id.ts';
+import { memberRules, shareOf } from '../ingress/member-rules.ts';
+import { lostHosts, secretFindings } from '../ingress/tls.ts';
+import { objects, type Parsed } from '../inputs.ts';
+import type { CompiledUnit } from '../result.ts';
+import { functionMember } from './member.ts';
+import { functionOptions } from './options.ts';
+import { revisionsOf } from './revisions.ts';
+import { routePipeline } from './route-pipeline.ts';
+import { runnerUnits } from './runner-units.ts';
+import { functionTargetCell } from './target.ts';
+
+type FunctionObject = TypedObject<'FunctionSpec'>;
+
+/** Selects a function by name, as in Easegress. */
+const nameHeader = 'X-FaaS-Func-Name';
+
+/** Key: the FunctionSpec's object key. */
+export const functionCell: CellKind<Output> = {
+  name: 'function',
+  level: 8,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'FunctionSpec'> | null;
+    if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const { object, source } = parsed;
+    const target = read.get(functionTargetCell, key);
+    const pipeline = target === null ? null : routePipeline(read, object.spec.route, target.source);
+    const parts = [
+      pipeline,
+      target !== null && object.spec.runtime === 'inline' ? runnerUnits(read, object, source) : null,
+      routeUnits(read, object, source, pipeline?.name ?? null),
+    ].filter((part) => part !== null);
+    return {
+      units: parts.flatMap(({ units }) => units),
+      diagnostics: [
+        ...parsed.diagnostics,
+        ...parts.flatMap(({ diagnostics }) => diagnostics),
+        ...trafficFindings(read, object, source),
+      ],
+    };
+  },
+};
+
+function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeline: string | null): Output {
+  const member = functionMember(object);
+  const tags = new Map(routeHosts(object).map(({ host, tag }) => [host, tag]));
+  const units: CompiledUnit[] = [];
+  const diagnostics = certificateFindings(read, member);
+  for (const entry of member.hosts) {
+    const { share, diagnostics: found } = shareOf(read, member, entry);
+    diagnostics.push(...found);
+    if (share === null) continue;
+    const tag = tags.get(entry.host) ?? '';
+    const base = { ...openPath, pipeline, setHeaders: tag === '' ? {} : { [tagHeader]: tag } };
+    const paths = [...ownPath(object, share, base), pathByName(read, object, base)];
+    units.push(...memberRules(read, source, { entry, share, paths }));
+    diagnostics.push(...conflicts(object, source, entry, share));
+  }
+  return { units, diagnostics };
+}
+
+/** Empty if older members have the path for all methods of the function. */
+function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent): PathContent[] {
+  const { pathType, stripPrefix, methods: stated } = object.spec.route;
+  const methods = stated.filter((method) => lost[method] === undefined);
+  if (stated.length === 0 ? lost[''] !== undefined : methods.length === 0) return [];
+  const path = routePath(object);
+  const match = pathType === 'Exact' ? { path } : { pathPrefix: path };
+  const rewriteTarget = stripPrefix && path !== '/' ? '/' : '';
+  return [{ ...base, ...match, rewriteTarget, methods: routedMethods(object, methods) }];
+}
+
+/**
+ * It ranks below all paths of the host. Otherwise a client could put the response of a function into a shared cache, under
+ * the URL of another application.
+ */
+function pathByName(read: Reader, object: FunctionObject, base: PathContent): PathContent {
+  const { namespace, name, spec } = object;
+  const values = [`${namespace}/${name}`, ...(namespace === read.get(functionOptions, '').homeNamespace ? [name] : [])];
+  return {
+    ...base,
+    headers: [{ key: nameHeader, values, regexp: '' }],
+    methods: routedMethods(object, spec.route.methods),
+  };
+}
+
+/** DELETE cancels an asynchronous call. With a new method from the adaptor, the filter could not tell it from a call. */
+function routedMethods({ spec }: FunctionObject, methods: readonly string[]): string[] {
+  const cancels = spec.async.enabled && methods.length > 0 && (spec.route.requestAdaptor?.method ?? '') === '';
+  return [...new Set(cancels ? [...methods, 'DELETE'] : methods)];
+}
+
+function conflicts(
+  object: FunctionObject,
+  { origin }: Source,
+  { host, field }: MemberHost,
+  { lost }: HostMember,
+): Diagnostic[] {
+  const where = `${routePath(object)} of ${host === anyHost ? 'any host' : host}`;
+  return Array.from(
+    Map.groupBy(Object.entries(lost), ([, winner]) => winner),
+    ([winner, places]) => {
+      const methods = places.map(([method]) => method).join(', ');
+      const message = `${memberTitle(winner)} also has ${methods === '' ? '' : `${methods} `}${where} and takes precedence, so this function gets no requests there; use another host or path`;
+      return diagnostic('RouteConflict', origin, field, message);
+    },
+  );
+}
+
+function certificateFindings(read: Reader, { origin, certificates }: RouteMember): Diagnostic[] {
+  return certificates.flatMap(({ secret, hosts }) => {
+    const place = { object: origin, path: 'spec.route.tls.secretName', secret };
+    return [
+      ...secretFindings(read, secret, { hosts, issued: false }, place),
+      ...lostHosts(read, memberId(origin), hosts, place),
+    ];
+  });
+}
+
+/** Without any revision there is nothing to compare with: commands and the webhook compile the object alone. */
+function trafficFindings(read: Reader, object: FunctionObject, { origin }: Source): Diagnostic[] {
+  const names = revisionsOf(read, object).map(({ name }) => name);
+  if (names.length === 0 || object.spec.runtime === 'knative') return [];
+  return object.spec.traffic.flatMap(({ revision }, index) => {
+    if (revision === undefined || names.includes(revision)) return [];
+    const message = `there is no revision ${revision}, so the latest one gets its share; the newest revisions are ${names.slice(-8).join(', ')}`;
+    return [diagnostic('RevisionNotFound', origin, `spec.traffic[${index}].revision`, message)];
+  });
+}

@@ -1,0 +1,92 @@
+// What a filter that names a function is expanded to: the settings of the function, and a pool for each revision in use. The
+// route of the function uses it, and so does any Pipeline of its namespace.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { runnerService } from '#proxy/contract/function-unit.ts';
+import { expandedFunctionSchema, type ExpandedFunction } from '#proxy/filters/schemas.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { digest, type Source } from '../emit.ts';
+import type { CellKind, Reader } from '../graph.ts';
+import { find, objects, type Parsed } from '../inputs.ts';
+import type { Place } from '../references.ts';
+import { functionOptions } from './options.ts';
+import { type RevisionClaim, revisionsOf, sharesOf } from './revisions.ts';
+
+export interface FunctionTarget {
+  readonly spec: ExpandedFunction;
+  /** Its inputs include the state of the revisions, so that status can wait until proxies have switched. */
+  readonly source: Source;
+}
+
+/** Null if the function cannot be called. Key: its object key. */
+export const functionTargetCell: CellKind<FunctionTarget | null> = {
+  name: 'function-target',
+  level: 2,
+  same: sameValue,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as Parsed<'FunctionSpec'> | null;
+    if (parsed === null || parsed.object === null || parsed.object.spec.refused) return null;
+    const { object, source } = parsed;
+    const { runtime, state, timeout, coldStart, retry, async } = object.spec;
+    const revisions = revisionsOf(read, object);
+    const spec = expandedFunctionSchema.spec.parse({
+      function: object.name,
+      runner: runtime === 'inline',
+      stopped: state === 'stopped',
+      revisions: runtime === 'knative' ? knativeRevisions(object) : ownRevisions(read, object, revisions),
+      timeout,
+      coldStart,
+      retry,
+      async,
+    });
+    return { spec, source: { origin: source.origin, inputs: digest([source.inputs, revisions]) } };
+  },
+};
+
+/** Responses are streamed, whatever their size. */
+const unlimited = { serverMaxBodySize: -1 };
+
+function ownRevisions(
+  read: Reader,
+  { namespace, spec }: TypedObject<'FunctionSpec'>,
+  revisions: readonly RevisionClaim[],
+) {
+  const isInline = spec.runtime === 'inline';
+  return sharesOf(spec.traffic, revisions).map((share) => {
+    const service = isInline
+      ? runnerService(read.get(functionOptions, '').release)
+      : { name: share.name, port: 'http' };
+    // The Service may be created after its revision. Until then the pool is empty, and requests wait.
+    const exists = (find(read, 'Service', namespace, service.name)?.object ?? null) !== null;
+    // Runners limit the concurrency of their workers themselves.
+    const concurrency = isInline ? 0 : spec.concurrency;
+    return { ...share, concurrency, pool: exists ? { ...unlimited, service } : unlimited };
+  });
+}
+
+/** Knative splits the traffic itself, and gives each tag a host. */
+function knativeRevisions({ namespace, name, spec }: TypedObject<'FunctionSpec'>) {
+  const at = (label: string) => ({
+    name: label,
+    pool: { ...unlimited, servers: [{ url: `http://${label}.${namespace}.${spec.knative.hostSuffix}` }] },
+  });
+  const tags = spec.traffic.flatMap(({ tag }) => tag ?? []);
+  return [{ ...at(name), percent: 100 }, ...tags.map((tag) => ({ ...at(`${tag}-${name}`), percent: 0, tags: [tag] }))];
+}
+
+/** The function that a filter names. */
+export function functionNamed(
+  read: Reader,
+  name: string,
+  { object, path }: Place,
+): FunctionTarget | { readonly missing: Diagnostic } {
+  const key = `FunctionSpec/${object.namespace}/${name}`;
+  const target = read.get(functionTargetCell, key);
+  if (target !== null) return target;
+  const why =
+    read.get(objects, key) === null
+      ? 'does not exist; create it or correct the name'
+      : 'cannot run on this gateway; its conditions say why';
+  return { missing: diagnostic('FunctionNotFound', object, path, `FunctionSpec ${object.namespace}/${name} ${why}`) };
+}
