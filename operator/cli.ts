@@ -165,6 +165,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { startControl } = await import('./startup/control.ts');
   const { registerPages } = await import('./startup/debug-pages.ts');
   const { folderSource } = await import('./startup/open-source.ts');
+  const { functionsOfFolder, gatewayOf } = await import('./startup/open-functions.ts');
   const { runProxy } = await import('#proxy/main.ts');
   const { acceptLocalPurges } = await import('./purge/local-purges.ts');
   const { localSource } = await import('./startup/local-source.ts');
@@ -175,6 +176,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const control = await startControl({
     source: await folderSource(files, compiling),
     compiling,
+    functions: functionsOfFolder(gatewayOf(ingress, '127.0.0.1', settings.portOffset), log),
     log,
     print,
   });

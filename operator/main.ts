@@ -22,6 +22,7 @@ import { watchDefaultCertificate } from './startup/default-certificate-watch.ts'
 import type { OperatorKit } from './startup/kit.ts';
 import { openAdmission } from './startup/open-admission.ts';
 import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
+import { openFunctions } from './startup/open-functions.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { openPurges } from './startup/open-purges.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
@@ -66,10 +67,12 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   let fleet: Fleet | null = null;
   const writing = openStatusWriting(settings, () => replica.elected === null || fleet?.peers?.complete === true, kit);
   const start = options.control ?? startControl;
-  const control = run.use(await start({ source, compiling, log, print, ...abortable, ...writing }));
+  const { start: functions, follow } = openFunctions(settings, kit, writing.writing);
+  const control = run.use(await start({ source, compiling, functions, log, print, ...abortable, ...writing }));
 
   const parts: FleetKit = { ...kit, replica, identity, control };
   fleet = joinFleet(settings, parts);
+  follow(fleet.sharing);
   const push = await openPush(settings, fleet, parts);
   const { store, compiler: compiled } = control;
   await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });

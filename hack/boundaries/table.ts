@@ -231,6 +231,20 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: ['operator/status', 'operator/resources', 'operator/compile/result.ts', ...contract],
     pure: true,
   },
+  // Revisions, workloads, scaling, cron triggers and status of functions.
+  'operator/functions': {
+    rooms: [
+      'operator/kubernetes',
+      'operator/resources',
+      'operator/settings/functions.ts',
+      'operator/sources/object-event.ts',
+      'operator/status',
+      'operator/status/writing/write-queue.ts',
+      'operator/store',
+      'proxy/process',
+      ...contract,
+    ],
+  },
   'operator/publish': {
     rooms: ['operator/compile/result.ts', 'operator/status/acks.ts', 'proxy/process', ...contract],
     packages: ['zod'],

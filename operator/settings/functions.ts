@@ -20,6 +20,11 @@ export const functionFields = {
   functionServiceAccounts: names(/^[a-z0-9][-.a-z0-9]{0,252}$/, 'names of ServiceAccounts, separated by commas')
     .prefault('')
     .describe('ServiceAccounts that the Pods of functions may use, comma-separated; default: none'),
+  functionGateway: z
+    .string()
+    .regex(/^[-a-zA-Z0-9.]*$|^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:]*$/, 'a host name or an IP address, without a port')
+    .default('')
+    .describe('name or address of the proxies, at which cron triggers call functions; default: cron calls fail'),
 };
 
 interface FunctionSettings {
@@ -36,8 +41,10 @@ export interface AllowedFunctions {
 }
 
 /** A folder can have inline functions in any namespace. */
+export const folderFunctions: AllowedFunctions = { namespaces: 'all', runtimes: ['inline'], serviceAccounts: [] };
+
 export function functionOptionsOf(settings: FunctionSettings): AllowedFunctions {
-  if (!settings.kubernetes) return { namespaces: 'all', runtimes: ['inline'], serviceAccounts: [] };
+  if (!settings.kubernetes) return folderFunctions;
   return {
     namespaces: settings.functionNamespaces,
     runtimes: settings.functionRuntimes,

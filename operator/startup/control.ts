@@ -15,6 +15,8 @@ import { createStatusTable, type StatusTable } from '#operator/status/status.ts'
 import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
 import type { StatusWriter } from '#operator/status/writing/status-writer.ts';
 import { createStore, type Store } from '#operator/store/store.ts';
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { functionsOfFolder, gatewayOf, type StartFunctions } from './open-functions.ts';
 
 export interface Control extends AsyncDisposable {
   readonly sessions: Sessions;
@@ -35,6 +37,8 @@ export interface ControlOptions {
   readonly compiling?: CompilerOptions;
   /** Absent = no status is written. */
   readonly writing?: StatusWriting;
+  /** Absent = as for a folder, without an address for cron calls. */
+  readonly functions?: StartFunctions;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
   /** Gets a line for each object whose conditions changed. */
@@ -49,11 +53,13 @@ export async function startControl({
   print,
   signal,
   writing,
+  functions: startFunctions = functionsOfFolder(gatewayOf(compiling?.ingress ?? ingressOfFiles, ''), log),
 }: ControlOptions): Promise<Control> {
   await using run = new AsyncDisposableStack();
   const store = createStore();
   const compiler = createCompiler(compiling);
-  const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored);
+  const functions = startFunctions(store, (stale) => reporter.update({ stale }));
+  const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored, functions);
   const writer = writing === undefined ? null : run.use(writing.start(statuses, store));
   const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
   const reporter = run.use(
@@ -66,6 +72,7 @@ export async function startControl({
       whole: () => writing?.leads() ?? true,
     }),
   );
+  run.use(functions);
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
   run.use(source);

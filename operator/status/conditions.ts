@@ -24,6 +24,11 @@ export const conditionTypes = {
   accepted: type('Accepted'),
   resolvedRefs: type('ResolvedRefs'),
   programmed: type('Programmed'),
+  // Only functions have these (operator/functions/status.ts).
+  resourcesReady: type('ResourcesReady'),
+  routed: type('Routed'),
+  ready: type('Ready'),
+  active: type('Active'),
 } as const;
 
 export const conditionReasons = {
@@ -37,6 +42,8 @@ export const conditionReasons = {
   refused: reason('Refused'),
   /** A finding's code becomes the reason of the condition that it makes false. */
   of: (code: DiagnosticCode): ConditionReason => reason(code),
+  /** For reasons that Kubernetes or Knative give. */
+  named: reason,
 } as const;
 
 export interface Condition {

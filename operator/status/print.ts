@@ -15,7 +15,10 @@ export function printChanges(
     if (status === null) return visible(`${titleOf(key)}: removed`);
     const location = locationOf(key);
     const where = location === '' ? '' : ` (${location})`;
-    return [`${titleOf(key)}${where}: ${summary(status.conditions)}`, ...furtherFindings(status)]
+    return [
+      `${titleOf(key)}${where}: ${functionSummary(status) ?? summary(status.conditions)}`,
+      ...furtherFindings(status),
+    ]
       .map(visible)
       .join('\n    ');
   });
@@ -28,6 +31,23 @@ function furtherFindings({ diagnostics, conditions }: ObjectStatus): string[] {
     .filter((text) => !conditions.some(({ message }) => message.startsWith(text)));
   const shown = further.slice(0, mostFindings);
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
+}
+
+/** Null for other kinds. Leaves out the number of instances, or each change of it would be a line. */
+function functionSummary({ conditions, fields }: ObjectStatus): string | null {
+  const ready = conditions.find(({ type }) => type === conditionTypes.ready);
+  if (ready === undefined) return null;
+  const { url, latestReadyRevision: revision, state } = fields ?? {};
+  if (state === 'inactive') return 'stopped';
+  const own = conditions.filter(({ type }) => type === conditionTypes.accepted || type === conditionTypes.resolvedRefs);
+  const told = [summary(own)].filter((text) => text !== '');
+  const at = typeof url === 'string' ? ` at ${url}` : '';
+  if (ready.status === 'True') return [...told, `live${at}, revision ${String(revision)}`].join('; ');
+  if (own.every(({ status }) => status === 'True')) {
+    told.push(`${ready.status === 'False' ? `not ready (${ready.reason})` : 'deploying'}, ${ready.message}`);
+  }
+  if (typeof revision === 'string') told.push(`last ready revision: ${revision}`);
+  return told.join('; ');
 }
 
 /** The most important facts first: rejections, unresolved references, and whether the object runs. */

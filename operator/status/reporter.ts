@@ -98,10 +98,16 @@ function isPending(status: ObjectStatus | null): boolean {
 }
 
 function hasFault(status: ObjectStatus | null): boolean {
-  return status?.conditions.some((each) => each.status === 'False' && !awaitsProxies(each)) ?? false;
+  return (
+    status?.conditions.some(
+      (each) => each.status === 'False' && !awaitsProxies(each) && each.type !== conditionTypes.active,
+    ) ?? false
+  );
 }
 
 function awaitsProxies({ type, status, reason }: Condition): boolean {
+  if (type === conditionTypes.ready || type === conditionTypes.routed)
+    return status === 'Unknown' || reason === 'NoGateway';
   return type === conditionTypes.programmed && (status === 'Unknown' || reason === conditionReasons.noProxy);
 }
 

@@ -3,21 +3,35 @@
 // conditions are is decided in conditions.ts; here is only the bookkeeping.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { sharedValue } from '#proxy/primitives/same-value.ts';
+import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import { type AckState, noAcks } from './acks.ts';
 import { BackendIndex } from './backend-index.ts';
-import { type Condition, conditionsOf, runsAll } from './conditions.ts';
+import { type Condition, type ConditionInput, conditionsOf, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
 import { UnitIndex } from './unit-index.ts';
 
-export interface ObjectStatus {
-  readonly object: ObjectKey;
+export interface Described {
   readonly conditions: readonly Condition[];
+  /** The rest of `status`, for kinds that have more than conditions. Null = not known yet, so nothing is written. */
+  readonly fields?: Readonly<Record<string, unknown>> | null;
+}
+
+export interface ObjectStatus extends Described {
+  readonly object: ObjectKey;
   readonly diagnostics: readonly Diagnostic[];
+}
+
+/** Computes the status of a kind that depends on more than findings and acks. */
+export interface KindStatus {
+  readonly kind: string;
+  /** Sees the changes of all kinds. Returns the keys of its objects that they affect. */
+  take(objects: readonly ObjectChange[]): Iterable<string>;
+  /** `previous` only has the stored conditions. Null = the usual conditions. */
+  describe(key: string, input: ConditionInput): Described | null;
 }
 
 /** What happened since the last update. All parts belong to one moment. */
@@ -29,6 +43,8 @@ export interface StatusChange {
   readonly acked?: Iterable<string> | 'all';
   /** Time has passed, so time-dependent findings are recomputed. */
   readonly clock?: boolean;
+  /** Objects for which a KindStatus has news. */
+  readonly stale?: readonly string[];
 }
 
 export interface StatusTable {
@@ -53,6 +69,7 @@ const nothingBefore = (): readonly Condition[] => [];
 export function createStatusTable(
   now: () => number,
   stored: (key: string) => readonly Condition[] = nothingBefore,
+  special?: KindStatus,
 ): StatusTable {
   const backends = new BackendIndex();
   const expiry = new ExpiryWatch(now);
@@ -106,8 +123,8 @@ export function createStatusTable(
       const current = acks.sessions.every((session) => session.quarantined || runsAll(session, wanted));
       return current && backends.reached(wanted.keys(), acks);
     },
-    update({ objects = [], delta, acks: newAcks, acked = [], clock = false }) {
-      const dirty = new Set<string>();
+    update({ objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] }) {
+      const dirty = new Set([...stale, ...(special?.take(objects) ?? [])]);
       acks = newAcks ?? acks;
       takeObjects(objects, dirty);
       if (delta !== undefined) takeDelta(delta, dirty);
@@ -127,16 +144,20 @@ export function createStatusTable(
           timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
         // A non-leader knows less about the fleet than the leader recorded in the object.
         const previous = [...(before?.conditions ?? []), ...stored(key)];
-        const conditions = conditionsOf({ generation, diagnostics, units: units.unitsOf(key), acks, previous });
-        if (before !== undefined && before.diagnostics === diagnostics && sameConditions(before.conditions, conditions))
-          continue;
-        const status = { object, conditions, diagnostics };
+        const input = { generation, diagnostics, units: units.unitsOf(key), acks, previous };
+        const own = object.kind === special?.kind ? special.describe(key, { ...input, previous: stored(key) }) : null;
+        const status: ObjectStatus = { object, diagnostics, ...(own ?? { conditions: conditionsOf(input) }) };
+        if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);
         changed.set(key, status);
       }
       return changed;
     },
   };
+}
+
+function sameStatus(a: ObjectStatus, b: ObjectStatus): boolean {
+  return a.diagnostics === b.diagnostics && sameConditions(a.conditions, b.conditions) && sameValue(a.fields, b.fields);
 }
 
 function sameConditions(a: readonly Condition[], b: readonly Condition[]): boolean {

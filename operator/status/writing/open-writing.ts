@@ -11,7 +11,7 @@ import type { Condition } from '#operator/status/conditions.ts';
 import type { StatusTable } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { addressSource, type PublishSettings } from './address-source.ts';
+import { addressSource, type AddressSource, type PublishSettings } from './address-source.ts';
 import { presentConditions } from './status-body.ts';
 import { StatusWriter, type ObservedObjects } from './status-writer.ts';
 
@@ -35,6 +35,7 @@ export interface WritingKit {
 export interface StatusWriting extends AsyncDisposable {
   /** Stored conditions of an object that the status table does not know yet. */
   readonly stored: (key: string) => readonly Condition[];
+  readonly addresses: Pick<AddressSource, 'addresses' | 'onChange'>;
   /** The caller must dispose of the writer. */
   start(statuses: StatusTable, store: Pick<Store, 'get'>): StatusWriter;
   /** Only the leader knows the proxies of other replicas. */
@@ -51,6 +52,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
   const wallClock = (): number => client.serverClock.now();
   return {
     wallClock,
+    addresses,
     stored(key) {
       const kind = key.slice(0, key.indexOf('/'));
       return presentConditions(kind, className, source.observed(key)?.status ?? {});

@@ -19,7 +19,14 @@ import type { RawObject } from '#operator/resources/object.ts';
 import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
 import type { ObjectStatus, StatusTable } from '#operator/status/status.ts';
 import type { PublishedAddress } from './addresses.ts';
-import { aboutProxies, addressesBody, conditionsBody, presentConditions, sameCondition } from './status-body.ts';
+import {
+  aboutProxies,
+  addressesBody,
+  conditionsBody,
+  hasOneClass,
+  presentConditions,
+  sameCondition,
+} from './status-body.ts';
 import { type Attempt, nothing } from './write-queue.ts';
 
 export interface AttemptOptions {
@@ -139,7 +146,7 @@ export class StatusAttempts {
 
   private isOurs({ key, status: { diagnostics }, object }: Looked): boolean {
     const { statuses, className } = this.options;
-    if (object.kind === 'HTTPServer') return (object.spec['className'] ?? 'easegress') === className;
+    if (hasOneClass(object.kind)) return (object.spec['className'] ?? 'easegress') === className;
     if (object.kind !== 'Ingress') return true;
     // An object of our class without units has findings that explain why; one of another class has none.
     return statuses.hasUnits(key) || diagnostics.some(({ code }) => !aboutClass.has(code));
@@ -149,8 +156,14 @@ export class StatusAttempts {
     const { className, wallClock } = this.options;
     const { status, object, present, track } = looked;
     const about = { kind: object.kind, className, present: present.status, now: wallClock(), summed: this.summed };
-    const body = conditionsBody(status.conditions, about);
+    const { fields } = status;
+    if (fields === null) return nothing;
+    const body = conditionsBody(status.conditions, { ...about, fields });
     if (body === null) return this.settled(track);
+    // What runners have loaded is only known with the whole fleet.
+    if (fields !== undefined && this.termPatience() > 0) return later(this.termPatience());
+    if (fields !== undefined && conditionsBody(status.conditions, about) === null)
+      return this.apply(looked, body, status);
     const wait = this.patience(track, status.conditions, presentConditions(object.kind, className, present.status));
     return wait > 0 ? later(wait) : this.apply(looked, body, status.conditions);
   }

@@ -2,6 +2,7 @@
 // Only our own entries are compared, since those of another class belong to another operator.
 //
 //   HTTPServer                        status: {conditions: […]}
+//   FunctionSpec                      status: {conditions: […], url, …}
 //   Pipeline, Filter, GlobalFilter    status: {classes: [{className, conditions: […]}], conditions: […]}
 //   Ingress                           status: {loadBalancer: {ingress: [{ip} | {hostname}]}}
 //
@@ -9,6 +10,8 @@
 // releases still exist: every operator whose proxies have judged the object corrects them until they agree with its own.
 // An operator whose proxies have not does so only while no other class has judged the object as it is now.
 
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { resourceKindsByName } from '#operator/resources/index.ts';
 import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
 import type { PublishedAddress } from './addresses.ts';
 
@@ -34,12 +37,14 @@ interface About {
   readonly now: number;
   /** Whether the kind's CRD has `conditions` beside `classes`. */
   readonly summed?: boolean;
+  /** The rest of `status`, for kinds that have more than conditions. */
+  readonly fields?: Mapping | undefined;
 }
 
 /** `status` to apply, or null when it is there. */
 export function conditionsBody(
   conditions: readonly Condition[],
-  { kind, className, present, now, summed = true }: About,
+  { kind, className, present, now, summed = true, fields }: About,
 ): Mapping | null {
   const before = presentConditions(kind, className, present);
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
@@ -50,12 +55,21 @@ export function conditionsBody(
     return { ...condition, message, lastTransitionTime: kept ? former.lastTransitionTime : time };
   });
   const same = sameConditions(before, written);
-  if (kind === 'HTTPServer') return same ? null : { conditions: written };
+  if (hasOneClass(kind)) {
+    const { conditions: _conditions, ...rest } = present;
+    const isThere = same && (fields === undefined || sameValue(rest, fields));
+    return isThere ? null : { ...fields, conditions: written };
+  }
   const others = listOf(present['classes']).filter((each) => each['className'] !== className);
   const generation = Math.max(...written.map(({ observedGeneration }) => observedGeneration));
   const decides = isJudged(written, generation) || !others.some((each) => isJudged(readConditions(each), generation));
   if (same && (!summed || !decides || agree(readConditions(present), written))) return null;
   return { classes: [{ className, conditions: written }], ...(summed && decides ? { conditions: written } : {}) };
+}
+
+/** Whether objects of the kind name the class that serves them. */
+export function hasOneClass(kind: string): boolean {
+  return resourceKindsByName.get(kind)?.status === 'conditions';
 }
 
 /** Reasons that say nothing of the object itself, only that no proxy runs it (yet). */
@@ -88,8 +102,7 @@ function sameConditions(before: readonly Condition[], wanted: readonly Condition
 
 /** Our conditions as stored in the object. Foreign and unreadable conditions are left out. */
 export function presentConditions(kind: string, className: string, status: Mapping): readonly WrittenCondition[] {
-  const entry =
-    kind === 'HTTPServer' ? status : listOf(status['classes']).find((each) => each['className'] === className);
+  const entry = hasOneClass(kind) ? status : listOf(status['classes']).find((each) => each['className'] === className);
   return readConditions(entry);
 }
 

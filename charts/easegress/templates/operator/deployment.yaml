@@ -112,6 +112,9 @@ spec:
             {{- with (.Values.functions).namespaces }}
             - --function-namespaces={{ join "," . }}
             - --function-runtimes={{ include "easegress.functionRuntimes" $ }}
+            {{- if $.Values.proxy.service.enabled }}
+            - --function-gateway={{ include "easegress.fullname" $ }}-proxy.{{ $namespace }}.svc.{{ $.Values.clusterDomain }}
+            {{- end }}
             {{- with $.Values.functions.serviceAccounts }}
             - --function-service-accounts={{ join "," . }}
             {{- end }}

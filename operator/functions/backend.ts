@@ -1,0 +1,39 @@
+// Where revisions are kept and instances are made: in memory for a folder (folder.ts), or in a cluster (cluster.ts).
+
+import type { FunctionTable, KnownFunction, Revision } from './table.ts';
+
+export interface Problem {
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** The instances of one revision. */
+export interface Instances {
+  /** At least one is ready now. */
+  readonly isUp: boolean;
+  /** Null if the runtime does not tell. */
+  readonly counts: { readonly replicas: number; readonly ready: number } | null;
+  /** Why none is ready, if that will not pass by itself. */
+  readonly problem: Problem | null;
+  /** What the revision waits for, as a sentence. */
+  readonly awaits: string;
+}
+
+export interface Backend extends AsyncDisposable {
+  /** Something about the function has changed. The work is done later, never within this call. */
+  reconcile(key: string): void;
+  /** For functions with an image. Null until the workloads have been listed. */
+  instances(known: KnownFunction, revision: Revision): Instances | null;
+  /** Why the function's objects cannot be created. */
+  refusal(known: KnownFunction): Problem | null;
+}
+
+export interface BackendKit {
+  readonly table: FunctionTable;
+  /** Whether an instance of that revision was ready when the function's status was last computed. */
+  readonly isUp: (key: string, revision: Revision) => boolean;
+  /** How many connected proxies serve the function. */
+  readonly proxiesOf: (key: string) => number;
+  /** Has the status of a function, or of all, computed again. */
+  readonly changed: (key?: string) => void;
+}

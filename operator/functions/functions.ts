@@ -1,0 +1,159 @@
+// Everything that the operator does for functions besides compiling them. The status table drives it: whenever a function's
+// status is computed, its backend checks whether a revision or workload has to change.
+//
+//   objects ─▶ table ─▶ status ─▶ backend ─▶ revisions, workloads ─▶ objects
+//                         ▲  └──▶ cron
+//                  acks, workloads
+
+import { functionUnitName } from '#proxy/contract/function-unit.ts';
+import { functionKind } from '#operator/resources/function-spec.ts';
+import { conditionTypes, type Condition, type ConditionInput } from '#operator/status/conditions.ts';
+import type { Described, KindStatus } from '#operator/status/status.ts';
+import type { ObjectChange } from '#operator/store/store.ts';
+import { urlsOf, type Gateway } from './addresses.ts';
+import type { Backend, BackendKit, Instances } from './backend.ts';
+import { callFunction } from './cron-call.ts';
+import { CronTriggers, type CronKit } from './cron.ts';
+import { latestReady } from './revisions.ts';
+import { runnerInstances } from './runners.ts';
+import { functionStatus } from './status.ts';
+import { FunctionTable, type KnownFunction, type TableOptions } from './table.ts';
+
+export interface FunctionsKit extends TableOptions, Omit<CronKit, 'call' | 'obstacle'> {
+  readonly backend: (kit: BackendKit) => Backend;
+  readonly gateway: Gateway;
+  /** Public addresses of the gateway. */
+  readonly published: () => readonly string[];
+  /** The function's status as the API server has it. */
+  readonly stored: (key: string) => Readonly<Record<string, unknown>> | undefined;
+  /** Workers of an inline revision; null if its runners have not said. */
+  readonly workers: (namespace: string, revision: string) => number | null;
+  /** Has the status of these functions computed again. */
+  readonly refresh: (keys: readonly string[]) => void;
+}
+
+/** What was found when a function's status was last computed. */
+export interface Finding {
+  readonly known: KnownFunction;
+  readonly conditions: readonly Condition[];
+  readonly instances: ReadonlyMap<string, Instances>;
+  readonly proxies: number;
+}
+
+export class Functions implements KindStatus, AsyncDisposable {
+  readonly kind = functionKind.kind;
+  readonly cron: CronTriggers;
+  private readonly kit: FunctionsKit;
+  private readonly table: FunctionTable;
+  private readonly backend: Backend;
+  private readonly findings = new Map<string, Finding>();
+  private readonly stale = new Set<string>();
+  private ended = false;
+
+  constructor(kit: FunctionsKit) {
+    this.kit = kit;
+    this.table = new FunctionTable(kit);
+    this.backend = kit.backend({
+      table: this.table,
+      isUp: (key, { name }) => this.findings.get(key)?.instances.get(name)?.isUp === true,
+      proxiesOf: (key) => this.findings.get(key)?.proxies ?? 0,
+      changed: (key) => this.changed(key),
+    });
+    this.cron = new CronTriggers({
+      ...kit,
+      call: (call, signal) => callFunction(call, kit.gateway, signal),
+      obstacle: (key) => this.obstacle(key),
+    });
+  }
+
+  get all(): Iterable<Finding> {
+    return this.findings.values();
+  }
+
+  take(objects: readonly ObjectChange[]): Iterable<string> {
+    const affected = this.table.take(objects);
+    for (const key of affected) {
+      const known = this.table.get(key);
+      const spec = known?.spec ?? null;
+      this.cron.set(key, known === undefined || spec?.state !== 'running' ? null : { ...known, spec });
+      if (known !== undefined) continue;
+      this.findings.delete(key);
+      this.backend.reconcile(key);
+    }
+    return affected;
+  }
+
+  describe(key: string, all: ConditionInput): Described | null {
+    const known = this.table.get(key);
+    if (known === undefined) return null;
+    const { namespace, spec, revisions } = known;
+    const code = functionUnitName(namespace, '');
+    const units = new Map([...all.units].filter(([name]) => !name.startsWith(code)));
+    const input = { ...all, units, previous: this.previousOf(known, all.previous) };
+    const instances = this.instancesOf(known, all);
+    const urls = spec === null ? [] : urlsOf({ ...known, spec }, this.kit.gateway, this.kit.published());
+    const { conditions, fields } = functionStatus({
+      known,
+      input,
+      instances,
+      urls,
+      refusal: this.backend.refusal(known),
+    });
+    const names = [...units.keys()];
+    const proxies = all.acks.sessions.filter(({ holds }) => names.some((name) => holds(name))).length;
+    this.findings.set(key, { known, conditions, instances, proxies });
+    this.backend.reconcile(key);
+    return { conditions, fields: spec !== null && instances.size < revisions.length ? null : fields };
+  }
+
+  /** Has the status of one function, or of all, computed again soon. */
+  changed(key?: string): void {
+    if (this.stale.size === 0) queueMicrotask(() => this.refresh());
+    for (const each of key === undefined ? this.table.keys() : [key]) this.stale.add(each);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.ended = true;
+    this.cron[Symbol.dispose]();
+    await this.backend[Symbol.asyncDispose]();
+  }
+
+  private refresh(): void {
+    const keys = [...this.stale];
+    this.stale.clear();
+    if (!this.ended && keys.length > 0) this.kit.refresh(keys);
+  }
+
+  /** A revision that becomes ready changes the route within one generation, so earlier acks no longer count. */
+  private previousOf({ key, revisions }: KnownFunction, stored: readonly Condition[]): readonly Condition[] {
+    const latest = latestReady(revisions)?.name;
+    const last = this.findings.get(key);
+    return [
+      ...(last !== undefined && latestReady(last.known.revisions)?.name === latest ? last.conditions : []),
+      ...(this.kit.stored(key)?.['latestReadyRevision'] === latest ? stored : []),
+    ];
+  }
+
+  /** Revisions whose workloads have not been listed yet are left out. */
+  private instancesOf(known: KnownFunction, { acks }: ConditionInput): ReadonlyMap<string, Instances> {
+    const { namespace, spec, revisions } = known;
+    const instances = new Map<string, Instances>();
+    for (const revision of spec === null ? [] : revisions) {
+      const { name } = revision;
+      const found =
+        spec?.runtime === 'inline'
+          ? runnerInstances({ namespace, revision: name, workers: this.kit.workers(namespace, name) }, acks)
+          : this.backend.instances(known, revision);
+      if (found !== null) instances.set(name, found);
+    }
+    return instances;
+  }
+
+  /** A route that is not the function's own leads to someone else, who must not get the call. */
+  private obstacle(key: string): string | null {
+    const { known, conditions = [] } = this.findings.get(key) ?? {};
+    const routed = conditions.find(({ type }) => type === conditionTypes.routed);
+    if (routed?.status === 'False') return routed.message;
+    return latestReady(known?.revisions ?? []) === undefined ? 'No revision is ready yet.' : null;
+  }
+}

@@ -1,0 +1,73 @@
+// Which revisions a function should have, and which of them get its requests. Pure; folder.ts and cluster.ts carry out the
+// steps.
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { functionLabel, revisionName } from '#operator/resources/function-revision.ts';
+import type { FunctionSpec } from '#operator/resources/function-spec.ts';
+import type { FunctionTemplate } from '#operator/resources/function-template.ts';
+import type { KnownFunction, Revision } from './table.ts';
+
+export interface NewRevision {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly body: { readonly revision: number; readonly data: FunctionTemplate };
+}
+
+export type RevisionStep =
+  | { readonly type: 'create'; readonly revision: NewRevision }
+  | { readonly type: 'mark' | 'delete'; readonly revision: Revision };
+
+export interface TrafficShare {
+  readonly revision: string;
+  readonly latest: boolean;
+  readonly percent: number;
+  readonly tag?: string;
+}
+
+/** `isUp`: whether an instance of the revision is ready now. */
+export function revisionSteps(known: KnownFunction, isUp: (revision: Revision) => boolean): RevisionStep[] {
+  const { name, spec, template, revisions } = known;
+  if (spec === null || spec.refused) return [];
+  const steps: RevisionStep[] = [];
+  if (template !== null && currentRevision(known) === undefined) {
+    const number = (revisions[0]?.number ?? 0) + 1;
+    const body = { revision: number, data: template };
+    steps.push({
+      type: 'create',
+      revision: { name: revisionName(name, number), labels: { [functionLabel]: name }, body },
+    });
+  }
+  for (const revision of revisions) if (!revision.ready && isUp(revision)) steps.push({ type: 'mark', revision });
+  // The revision before the latest may still have requests in flight.
+  const inUse = new Set([...revisions.slice(0, 1), ...revisions.filter(({ ready }) => ready).slice(0, 2)]);
+  const old = revisions.filter((each) => !inUse.has(each) && !spec.traffic.some((to) => to.revision === each.name));
+  for (const revision of old.slice(spec.revisionHistoryLimit)) steps.push({ type: 'delete', revision });
+  return steps;
+}
+
+/** The newest revision, if it is what the spec says now. */
+export function currentRevision({ template, revisions: [newest] }: KnownFunction): Revision | undefined {
+  return template !== null && sameValue(newest?.template, template) ? newest : undefined;
+}
+
+export function latestReady(revisions: readonly Revision[]): Revision | undefined {
+  return revisions.find(({ ready }) => ready);
+}
+
+/** `traffic` with `latest` resolved. Entries without a ready revision are left out. */
+export function trafficOf({ traffic }: FunctionSpec, revisions: readonly Revision[]): TrafficShare[] {
+  const latest = latestReady(revisions);
+  const stated: FunctionSpec['traffic'] = traffic.length === 0 ? [{ latest: true, percent: 100 }] : traffic;
+  return stated.flatMap(({ revision: name, percent, tag }) => {
+    const named = revisions.find((each) => each.name === name);
+    const revision = named ?? latest;
+    if (revision === undefined) return [];
+    return { revision: revision.name, latest: named === undefined, percent, ...(tag === undefined ? {} : { tag }) };
+  });
+}
+
+/** Names of the revisions that requests can reach. */
+export function routedRevisions(spec: FunctionSpec, revisions: readonly Revision[]): ReadonlySet<string> {
+  const reachable = trafficOf(spec, revisions).filter(({ percent, tag }) => percent > 0 || tag !== undefined);
+  return new Set(reachable.map(({ revision }) => revision));
+}

@@ -1,0 +1,122 @@
+// Sets up revisions, workloads and cron triggers of functions. The control plane starts them, because they need its store and
+// its status table.
+
+import type { FleetState } from '#proxy/contract/fleet-topics.ts';
+import { allFunctions, runnerAudience } from '#proxy/contract/function-unit.ts';
+import { systemClock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { IngressOptions } from '#operator/compile/ingress/options.ts';
+import type { Gateway } from '#operator/functions/addresses.ts';
+import { ClusterBackend } from '#operator/functions/cluster.ts';
+import { folderBackend } from '#operator/functions/folder.ts';
+import { Functions } from '#operator/functions/functions.ts';
+import { registerFunctionMetrics, registerScalingMetrics } from '#operator/functions/metrics.ts';
+import { watchReadyProxies } from '#operator/functions/ready-proxies.ts';
+import { soleLeadership } from '#operator/kubernetes/leadership.ts';
+import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
+import { defaultClassName } from '#operator/resources/class-name.ts';
+import { folderFunctions, functionOptionsOf } from '#operator/settings/functions.ts';
+import { ingressOptionsOf } from '#operator/settings/ingress.ts';
+import type { OperatorSettings } from '#operator/settings/settings.ts';
+import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
+import type { Store } from '#operator/store/store.ts';
+import type { OperatorKit } from './kit.ts';
+
+export type StartFunctions = (store: Store, refresh: (keys: readonly string[]) => void) => Functions;
+
+export interface OpenFunctions {
+  readonly start: StartFunctions;
+  /** Connects them to the reports of proxies and runners. */
+  readonly follow: (sharing: FleetSharing) => void;
+}
+
+/** `host`: where the proxies are, or ``. `offset`: what they add to their ports. */
+export function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
+  const { http, https, publicHttps, private: port, privateHost } = ingress;
+  const inside = privateHost === '' ? { host, port: (port ?? 0) + offset } : { host: privateHost, port: 80 };
+  return {
+    host,
+    http: http + offset,
+    https: https + offset,
+    publicHttps: publicHttps === https ? https + offset : publicHttps,
+    private: port === null ? null : inside,
+  };
+}
+
+export function functionsOfFolder(
+  gateway: Gateway,
+  log: Log,
+  { className = defaultClassName, workers = (): number | null => null }: Partial<FolderOptions> = {},
+): StartFunctions {
+  return (store, refresh) =>
+    new Functions({
+      className,
+      gateway,
+      workers,
+      refresh,
+      log,
+      allowed: folderFunctions,
+      objectOf: (key) => store.get(key),
+      backend: (kit) => folderBackend(store, kit),
+      published: () => [],
+      stored: () => undefined,
+      leadership: soleLeadership,
+      clock: systemClock,
+      wallClock: () => Date.now(),
+    });
+}
+
+interface FolderOptions {
+  readonly className: string;
+  readonly workers: (namespace: string, revision: string) => number | null;
+}
+
+export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writing?: StatusWriting): OpenFunctions {
+  const { client, cluster, leadership, metrics, log, run } = kit;
+  const { className, podNamespace, release, functionNamespaces: namespaces, functionRuntimes: runtimes } = settings;
+  const gateway = gatewayOf(ingressOptionsOf(settings), settings.functionGateway);
+  const runners = new Map<string, FleetState['values']>();
+  const workers = (namespace: string, revision: string): number | null => {
+    const reported = runners.get(client === null ? allFunctions : runnerAudience(namespace));
+    return reported === undefined ? null : Number(reported[`${namespace}/${revision}`] ?? 0);
+  };
+  let backend: ClusterBackend | null = null;
+
+  const create: StartFunctions = (store, refresh) => {
+    if (client === null || cluster === null)
+      return functionsOfFolder(gateway, log, { className, workers })(store, refresh);
+    const shared = { client, leadership, clock: systemClock, log };
+    const scales = namespaces.length > 0 && runtimes.includes('container') && podNamespace !== '';
+    const proxies = scales
+      ? run.use(watchReadyProxies({ namespace: podNamespace, name: `${release}-proxy` }, shared))
+      : null;
+    const uidOf = (key: string): string | undefined => cluster.observed(key)?.uid;
+    const own = { namespaces, runtimes, uidOf, readyProxies: () => proxies?.count() ?? 0, random: () => Math.random() };
+    return new Functions({
+      ...shared,
+      className,
+      gateway,
+      workers,
+      refresh,
+      allowed: functionOptionsOf(settings),
+      objectOf: (key) => store.get(key),
+      backend: (given) => (backend = new ClusterBackend({ ...shared, ...own, ...given })),
+      published: () => writing?.addresses.addresses.map((each) => ('ip' in each ? each.ip : each.hostname)) ?? [],
+      stored: (key) => cluster.observed(key)?.status,
+      wallClock: () => client.serverClock.now(),
+    });
+  };
+
+  return {
+    start(store, refresh) {
+      const started = create(store, refresh);
+      registerFunctionMetrics(metrics, started);
+      if (backend !== null) registerScalingMetrics(metrics, backend.scaling);
+      if (writing !== undefined) run.defer(writing.addresses.onChange(() => started.changed()));
+      return started;
+    },
+    follow(sharing) {
+      sharing.listens('functions', (report) => backend?.scaling.hear(report));
+    },
+  };
+}
