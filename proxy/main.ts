@@ -23,6 +23,7 @@ import {
   describeRequest,
 } from '#proxy/runtime/debug.ts';
 import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
+import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
 import { manageCache } from '#proxy/runtime/cache.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
@@ -87,6 +88,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   registerMetrics(metrics, serving);
   registerTlsMetrics(metrics, serving.series);
   registerLimitMetrics(metrics, runtime.memory.budgets);
+  registerDemandMetrics(metrics, serving.parts);
   run.use(manageCache(serving, { log, metrics }));
   run.use(watchDescriptors({ log, clients: serving.clients }));
   admin.debug('units', (query) => describeUnits(runtime, query));

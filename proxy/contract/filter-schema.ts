@@ -31,6 +31,19 @@ export interface InactiveField {
 /** The message follows the name of the source and must not quote the value. Without a code it is ValueInvalid. */
 export type ValueFinding = readonly [message: string, code?: 'SuspiciousValue'];
 
+/** Request metrics of a filter kind, by something that several filters may share, such as a function. */
+export interface FilterMetrics {
+  /** `easegress_function`, which the names of requests, durations and failures begin with. */
+  readonly prefix: string;
+  /** The field of the spec whose value is counted, and the name of the label. Its value is `namespace/value`. */
+  readonly label: string;
+  /** For help texts: `for the function`. */
+  readonly what: string;
+  readonly failures: readonly string[];
+  /** With `failures`, 19 at most. Those of one name follow each other, and differ in `labels`. */
+  readonly counters: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
+}
+
 export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly description: string;
@@ -70,6 +83,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly retryField?: string;
   /** What a filter of the kind counts with `scope.count()`, in lower case; 40 at most. */
   readonly events?: readonly string[];
+  /** What it counts with `scope.meter()`, instead of `events`. */
+  readonly metrics?: FilterMetrics;
   /** Whether a filter with this spec has anything to count. Others take no counters. The spec has not been validated. */
   readonly counts?: (spec: Readonly<Record<string, unknown>>) => boolean;
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
@@ -88,6 +103,11 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
 /** Where the events of one filter are counted. */
 export function eventSeries(unit: string, filter: string, kind: string): string {
   return `events/${unit}/${filter}/${kind}`;
+}
+
+/** Where the `metrics` of a kind are counted. `name` is `namespace/value`. */
+export function meterSeries(kind: string, name: string): string {
+  return `meters/${kind}/${name}`;
 }
 
 export function defineFilterSchema<S extends z.ZodObject>(schema: FilterSchema<S>): FilterSchema<S> {

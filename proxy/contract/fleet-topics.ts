@@ -76,6 +76,8 @@ export interface FleetTopic {
   readonly fast?: true;
   /** The leader acts on it. The result goes to nobody else, a new leader has it at once, and senders that left linger. */
   readonly forLeader?: true;
+  /** Data threads get the result, and each other's parts. */
+  readonly forThreads?: true;
   /** Whether a report is passed on at once, instead of in the next round. Only for fast topics. */
   readonly isUrgent?: (values: FleetValues) => boolean;
 }
@@ -90,7 +92,7 @@ export const fleetTopics = {
   /** See function-demand.ts. */
   functions: { merge: 'demand', mostKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
   /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
-  cancels: { merge: 'max', mostKeys: 500, fast: true },
+  cancels: { merge: 'max', mostKeys: 500, fast: true, forThreads: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 

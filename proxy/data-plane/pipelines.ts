@@ -31,7 +31,8 @@ export class Pipelines {
         const slot = this.slots.slot(unit.name);
         const former = slot.current;
         slot.current = instance;
-        former?.release();
+        for (const filter of instance.filters) filter.activate();
+        if (former !== null) retire(former);
       },
       discard: () => instance.release(),
     };
@@ -60,7 +61,12 @@ export class Pipelines {
   remove(name: string): void {
     const slot = this.slots.find(name);
     if (slot === null || slot.current === null) return;
-    slot.current.release();
+    retire(slot.current);
     slot.current = null;
   }
+}
+
+function retire(pipeline: PipelineInstance): void {
+  for (const filter of pipeline.filters) filter.retire();
+  pipeline.release();
 }

@@ -8,6 +8,7 @@ import { CacheStore } from '#proxy/cache/store.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
+import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -16,7 +17,7 @@ import { logTo, type Log } from '#proxy/process/log.ts';
 import { AddressPlaces } from '#proxy/listeners/address-places.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { isLarge, trimHeap } from '#proxy/process/trim.ts';
-import { addOne, type SeriesHandle, SeriesPages, threadCell, tunnelCells } from '#proxy/process/series.ts';
+import { addOne, meterOf, type SeriesHandle, SeriesPages, threadCell, tunnelCells } from '#proxy/process/series.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { IdleConnections } from '#proxy/upstream/idle.ts';
@@ -33,6 +34,8 @@ import type { FromThread } from '#proxy/threads/thread-messages.ts';
 /** Start options. Copied to the worker, except for shared memory. */
 export interface ThreadStart {
   readonly index: number;
+  /** Number of data threads. Default: 1. */
+  readonly count?: number;
   /** False if threads cannot share a port. */
   readonly reusePort: boolean;
   /** `stdout`, `off`, or a file. */
@@ -94,6 +97,15 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const connectPolicy = connectPolicyOf(start);
   const { ticketSecret: secret, selfMade } = start;
   const tls = new PortTls({ secret, selfMade, cells: series.thread, log, wallClock: () => Date.now() });
+  const thread = new DataThread({
+    index: start.index,
+    count: start.count ?? 1,
+    now: processNow,
+    timer: runInBackground,
+    shared: (key, slots) => arena.counters(key, slots),
+    warn: (fields, message) => log.warn(fields, message),
+    report: (topic, values) => answer({ type: 'part', topic, values }),
+  });
   const plane = createDataPlane({
     log,
     series,
@@ -130,6 +142,8 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
         const handle = series.handle(name);
         return (event) => addOne(handle, event);
       },
+      meter: (name) => meterOf(series.handle(name)),
+      thread,
       nameEvent: (name, event, text) => answer({ type: 'event', series: name, event, name: text }),
       outbound: new Outbound(connectPolicy),
       fileRoots: start.fileRoots ?? null,
@@ -158,6 +172,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   return {
     ...bound(plane),
     tickets: (secret) => tls.takeSecret(secret),
+    topic: (topic, values) => thread.hear(topic, values),
     cacheSegments(segments) {
       cache.replaceSegments(segments);
       trimHeap();
@@ -227,6 +242,12 @@ function openLog(place: string, series: SeriesPages, log: Log): LogWriter | null
 
 function runLater(ms: number, fn: () => void): () => void {
   const timer = setTimeout(fn, ms);
+  return () => clearTimeout(timer);
+}
+
+/** Does not keep the process alive. */
+function runInBackground(ms: number, fn: () => void): () => void {
+  const timer = setTimeout(fn, ms).unref();
   return () => clearTimeout(timer);
 }
 

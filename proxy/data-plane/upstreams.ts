@@ -72,6 +72,7 @@ export class Upstreams {
         this.forgetUses(name);
         this.contents.set(name, content);
         for (const used of uses(content)) this.users.add(used, name);
+        slot.changed();
       },
       discard: () => instance.dispose(),
     };
@@ -90,14 +91,20 @@ export class Upstreams {
   setEndpoints(name: string, content: EndpointsContent | null): void {
     if (content === null) this.endpoints.delete(name);
     else this.endpoints.set(name, content);
-    for (const user of this.instancesOf(name)) user.setEndpoints(content);
+    for (const user of this.instancesOf(name)) {
+      user.setEndpoints(content);
+      this.slots.find(user.name)?.changed();
+    }
   }
 
   setResolved(names: ResolvedNames): void {
     Object.assign(this.news, names);
     const touched = new Set<UpstreamInstance>();
     for (const name of Object.keys(names)) for (const user of this.instancesOf(`name ${name}`)) touched.add(user);
-    for (const user of touched) user.setResolved(names);
+    for (const user of touched) {
+      user.setResolved(names);
+      this.slots.find(user.name)?.changed();
+    }
   }
 
   *states(): Generator<UnitState> {

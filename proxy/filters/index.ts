@@ -10,6 +10,7 @@ import { dataBuilder } from './data-builder/filter.ts';
 import { fallback } from './fallback/filter.ts';
 import { fileServer } from './file-server/filter.ts';
 import { forwardAuth } from './forward-auth/filter.ts';
+import { functionFilter } from './function/filter.ts';
 import { grpcProxy } from './grpc-proxy/filter.ts';
 import { headerLookup } from './header-lookup/filter.ts';
 import { headerToJson } from './header-to-json/filter.ts';
@@ -41,6 +42,7 @@ const definitions: readonly FilterDefinition[] = [
   fallback,
   fileServer,
   forwardAuth,
+  functionFilter,
   grpcProxy,
   headerLookup,
   headerToJson,

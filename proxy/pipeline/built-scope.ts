@@ -1,14 +1,15 @@
 // What a filter may use, made of the parts of the runtime that pipelines are built with.
 
 import type { CacheStore } from '#proxy/cache/store.ts';
-import { eventSeries } from '#proxy/contract/filter-schema.ts';
+import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import { withoutSecrets } from '#proxy/primitives/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
 import { type Background, BackgroundFetch, type BackgroundKit, type Backgrounds } from './background.ts';
-import type { FilterScope } from './filter.ts';
+import type { DataThread } from './data-thread.ts';
+import type { FilterScope, Meter } from './filter.ts';
 import type { UpstreamsByPath } from './held-filter.ts';
 import { cellOf } from './own-events.ts';
 import { RareWarning } from './rare-warning.ts';
@@ -25,6 +26,8 @@ export interface ScopeKit extends BackgroundKit {
   readonly counter?: (series: string) => (event: number) => void;
   /** Tells the name of an event that the schema of its filter does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
+  readonly meter?: (series: string) => Meter;
+  readonly thread?: DataThread;
   readonly outbound: Outbound;
   /** As FilterScope has it. */
   readonly fileRoots?: readonly string[] | null;
@@ -166,6 +169,16 @@ export class BuiltScope implements FilterScope {
     const store = this.kit?.cache;
     if (store === undefined) throw new Error('there is no cache here');
     return store;
+  }
+
+  meter(value: string): Meter {
+    return this.kit?.meter?.(meterSeries(this.kind, `${this.tenant}/${value}`)) ?? { request() {}, add() {} };
+  }
+
+  thread(): DataThread {
+    const thread = this.kit?.thread;
+    if (thread === undefined) throw new Error('there is no data thread here');
+    return thread;
   }
 
   count(event: string): void {

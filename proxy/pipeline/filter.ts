@@ -16,6 +16,7 @@ import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
 import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
+import type { DataThread } from './data-thread.ts';
 import type { TraceContext } from './trace-context.ts';
 
 /** A request inside the pipeline: the head may be changed by filters, the body has one owner. */
@@ -125,6 +126,14 @@ export interface RequestContext {
   inform(status: number, headers: HeaderList): void;
 }
 
+/** Counts into the `metrics` of a filter kind. */
+export interface Meter {
+  /** Status 0 = no response. */
+  request(status: number, durationMs: number): void;
+  /** `index` counts through `failures`, then `counters`. */
+  add(index: number, amount: number): void;
+}
+
 /** What a filter may use besides its spec. Nothing is global. */
 export interface FilterScope {
   readonly name: string;
@@ -171,6 +180,10 @@ export interface FilterScope {
   count(event: string): void;
   /** The same for an event that the schema cannot list. Only while `create` runs. */
   counter(event: string): () => void;
+  /** `value` is that of the field which `metrics` of the schema names. Only while `create` runs. */
+  meter(value: string): Meter;
+  /** Only while `create` runs. */
+  thread(): DataThread;
   /** Counters shared by all data threads of this proxy, by a key that stays the same over unit versions. */
   shared(key: string, slots: number): Int32Array;
   /** The same, but for all filters together: what they keep there is told apart by their `id`. */
@@ -185,6 +198,10 @@ export interface FilterInstance extends HasStates {
   handle(ctx: RequestContext): HandleResult;
   /** Takes over state of the instance that had this name and kind in the version before. */
   inherit?(previous: FilterInstance): void;
+  /** It has gone live. An instance of a change that was given up is disposed of without this. */
+  activate?(): void;
+  /** It was replaced or removed, after the activation of what replaces it. Requests in progress may still reach it. */
+  retire?(): void;
   /** Finishes work that outlives its request. Shutdown waits for it after the last request, up to the deadline. */
   flush?(): Promise<void>;
   dispose?(): void;

@@ -27,6 +27,8 @@ export class HeldFilter {
   private readonly spec: string;
   private readonly upstreams: UpstreamsByPath;
   private holders = 1;
+  /** Live pipelines that have it: two while an update carries it over. */
+  private live = 0;
 
   constructor(parts: HeldFilterParts) {
     this.name = parts.name;
@@ -45,6 +47,14 @@ export class HeldFilter {
     return entries.every(
       ([path, upstream]) => Object.hasOwn(this.upstreams, path) && this.upstreams[path] === upstream,
     );
+  }
+
+  activate(): void {
+    if (this.live++ === 0) this.instance.activate?.();
+  }
+
+  retire(): void {
+    if (--this.live === 0) this.instance.retire?.();
   }
 
   retain(): this {

@@ -17,6 +17,8 @@ export interface SeriesFamily {
   readonly bytes: boolean;
   /** Reasons of failure that are counted for it, in the order of their cells; 11 at most. */
   readonly failures?: readonly string[];
+  /** Further counters, in the cells after the failures; 19 at most together with them. `labels` is text. */
+  readonly counters?: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
 }
 
 /** Filter events. Each has a cell, so there are at most 40. */
@@ -191,7 +193,10 @@ export class SeriesTable {
   }
 
   readonly collect: Collector = (out) => {
-    for (const family of this.options.families) this.collectFamily(family, out);
+    for (const family of this.options.families) {
+      this.collectFamily(family, out);
+      if (family.counters !== undefined) this.collectCounters(family, out);
+    }
     if (this.filters === 0) return;
     this.collectEvents('filter', out);
     this.collectEvents('upstream', out);
@@ -234,6 +239,21 @@ export class SeriesTable {
         const value = cells[at] ?? 0;
         if (value > 0 && event !== undefined)
           out.push(`${name}{${labelValue},event="${event}"} ${numberText(value)}\n`);
+      }
+    }
+  }
+
+  private collectCounters(family: SeriesFamily, out: string[]): void {
+    const { counters = [], failures = [] } = family;
+    const slots = [...this.slots.values()].filter((slot) => slot.family === family);
+    const sums = slots.map(({ index, labelValue }) => ({ cells: this.sum(index), labelValue }));
+    for (const [index, counter] of counters.entries()) {
+      if (counter.name !== counters[index - 1]?.name) familyHead(out, counter, 'counter');
+      const more = counter.labels === undefined ? '' : `,${counter.labels}`;
+      for (const { cells, labelValue } of sums) {
+        const value = at(cells, cell.failure + failures.length + index);
+        if (value > 0)
+          out.push(`${counter.name}{${family.label}="${escapeLabel(labelValue)}"${more}} ${numberText(value)}\n`);
       }
     }
   }

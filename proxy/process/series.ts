@@ -89,6 +89,18 @@ export function addOne({ cells, base }: SeriesHandle, index: number): void {
   cells[base + index] = (cells[base + index] as number) + 1;
 }
 
+/** For a filter with a family of its own. `add` takes the index among the family's failures and counters. */
+export function meterOf(handle: SeriesHandle) {
+  return {
+    request: (status: number, durationMs: number): void =>
+      count(handle, { status, durationMs, bytesIn: 0, bytesOut: 0 }),
+    add(index: number, amount: number): void {
+      const at = handle.base + cell.failure + index;
+      handle.cells[at] = (handle.cells[at] as number) + amount;
+    },
+  };
+}
+
 function bucketOf(seconds: number): number {
   let index = 0;
   while (index < durationBuckets.length && seconds > (durationBuckets[index] as number)) index++;

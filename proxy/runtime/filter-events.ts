@@ -1,11 +1,11 @@
 // Gives a slot in the table of counters to each filter and upstream that counts events, and frees it when they are gone.
 
-import { eventSeries } from '#proxy/contract/filter-schema.ts';
+import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { countingFields, upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { escapeLabel } from '#proxy/process/metrics.ts';
-import type { EventFamily, SeriesTable } from '#proxy/process/series-table.ts';
+import type { EventFamily, SeriesFamily, SeriesTable } from '#proxy/process/series-table.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 
 const families = new Map<string, EventFamily>(
@@ -14,10 +14,21 @@ const families = new Map<string, EventFamily>(
   ),
 );
 
+const meterFamilies = new Map<string, SeriesFamily>(
+  [...filters].flatMap(([kind, { schema }]) =>
+    schema.metrics === undefined ? [] : [[kind, { ...schema.metrics, bytes: false }]],
+  ),
+);
+
+/** The families of filter kinds that have `metrics`. */
+export const filterFamilies: readonly SeriesFamily[] = [...meterFamilies.values()];
+
 export class FilterEvents {
   private readonly table: SeriesTable;
   /** Unit → names in the table. */
   private readonly byUnit = new Map<string, ReadonlySet<string>>();
+  /** How many units count into a name. Pipelines that call the same function share one. */
+  private readonly users = new Map<string, number>();
 
   constructor(table: SeriesTable) {
     this.table = table;
@@ -28,8 +39,7 @@ export class FilterEvents {
     const slots: Record<string, number> = {};
     for (const unit of units) {
       for (const { series, family, labels } of countersOf(unit)) {
-        const text = Object.entries(labels).map(([label, value]) => `${label}="${escapeLabel(value)}"`);
-        const slot = this.table.assign(series, family, text.join(','));
+        const slot = this.table.assign(series, family, labels);
         if (slot !== null) slots[series] = slot;
       }
     }
@@ -43,9 +53,20 @@ export class FilterEvents {
   }
 
   private replace(unit: string, series: ReadonlySet<string>): void {
-    for (const former of this.byUnit.get(unit) ?? noSeries) if (!series.has(former)) this.table.remove(former);
+    for (const name of series) this.users.set(name, (this.users.get(name) ?? 0) + 1);
+    for (const former of this.byUnit.get(unit) ?? noSeries) this.leave(former);
     if (series.size === 0) this.byUnit.delete(unit);
     else this.byUnit.set(unit, series);
+  }
+
+  private leave(series: string): void {
+    const left = (this.users.get(series) ?? 1) - 1;
+    if (left > 0) {
+      this.users.set(series, left);
+      return;
+    }
+    this.users.delete(series);
+    this.table.remove(series);
   }
 }
 
@@ -53,8 +74,9 @@ const noSeries: ReadonlySet<string> = new Set();
 
 interface Counters {
   readonly series: string;
-  readonly family: EventFamily;
-  readonly labels: Readonly<Record<string, string>>;
+  readonly family: EventFamily | SeriesFamily;
+  /** As `SeriesTable.assign()` takes them. */
+  readonly labels: string;
 }
 
 interface StatedFilter {
@@ -71,14 +93,33 @@ function countersOf(unit: WireUnit): readonly Counters[] {
   if (unit.kind !== 'upstream' && unit.kind !== 'pipeline') return none;
   const content = (unit.content ?? {}) as Readonly<Record<string, unknown>>;
   if (unit.kind === 'upstream' && countingFields.some((field) => content[field] !== undefined)) {
-    return [{ series: upstreamEventSeries(unit.name), family: upstreamFamily, labels: { upstream: labelOf(unit) } }];
+    return [
+      { series: upstreamEventSeries(unit.name), family: upstreamFamily, labels: textOf({ upstream: labelOf(unit) }) },
+    ];
   }
   if (!Array.isArray(content['filters'])) return none;
-  return (content['filters'] as readonly StatedFilter[]).flatMap(({ name = '', kind = '', spec }) => {
-    const family = families.get(kind);
-    if (family === undefined || filters.get(kind)?.schema.counts?.(spec ?? {}) === false) return none;
-    return [
-      { series: eventSeries(unit.name, name, kind), family, labels: { pipeline: labelOf(unit), filter: name, kind } },
-    ];
-  });
+  return (content['filters'] as readonly StatedFilter[]).flatMap(
+    ({ name = '', kind = '', spec }): readonly Counters[] => {
+      const metered = meterFamilies.get(kind);
+      if (metered !== undefined) {
+        const label = `${unit.origins[0]?.namespace ?? unit.name}/${String(spec?.[metered.label])}`;
+        return [{ series: meterSeries(kind, label), family: metered, labels: label }];
+      }
+      const family = families.get(kind);
+      if (family === undefined || filters.get(kind)?.schema.counts?.(spec ?? {}) === false) return none;
+      return [
+        {
+          series: eventSeries(unit.name, name, kind),
+          family,
+          labels: textOf({ pipeline: labelOf(unit), filter: name, kind }),
+        },
+      ];
+    },
+  );
+}
+
+function textOf(labels: Readonly<Record<string, string>>): string {
+  return Object.entries(labels)
+    .map(([label, value]) => `${label}="${escapeLabel(value)}"`)
+    .join(',');
 }

@@ -102,7 +102,8 @@ export class Fleet implements FleetMember, Disposable {
     this.timers.set(topic, cancel);
   }
 
-  private tell(topic: TopicName): void {
+  /** Reports the topic now. */
+  tell(topic: TopicName): void {
     const values = this.parts.get(topic)?.() ?? null;
     if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
     else if (values !== null) this.send(topic, values);

@@ -22,9 +22,11 @@ import type { AccessLogFormat } from '#proxy/records/observer.ts';
 import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
 import { shareFigures } from './fleet-figures.ts';
+import { filterFamilies } from './filter-events.ts';
 import { poolStates } from './pool-reports.ts';
 import { shareLimits } from './fleet-limits.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
+import { ThreadParts } from './thread-parts.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
 import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
@@ -72,6 +74,7 @@ export interface Serving {
   readonly runtime: Runtime;
   readonly series: SeriesTable;
   readonly cache: CacheManager;
+  readonly parts: ThreadParts;
   /** The process's capacity for client connections. */
   readonly clients: ClientPlaces;
 }
@@ -90,7 +93,7 @@ export async function startServing(
   const count = threadCount(settings.threads, log);
   checkAccessLog(settings.accessLog);
   const series = new SeriesTable(Math.max(1, count), {
-    families: seriesFamilies,
+    families: [...seriesFamilies, ...filterFamilies],
     cap: settings.maxSeries,
     keepMs: keepSeriesMs,
     now,
@@ -104,6 +107,8 @@ export async function startServing(
   const maxClients = clientsFor(descriptorLimit(), count, log);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
   const failing = new FailingServers(log);
+  // Threads have nothing to report before they get units, which is after the runtime has started.
+  let parts: ThreadParts | null = null;
   const runtime = await createRuntime(settings, {
     log,
     now,
@@ -118,6 +123,7 @@ export async function startServing(
         ...settings,
         ...budget,
         index,
+        count: Math.max(1, count),
         reusePort: count > 1 || reusable,
         graceMs: settings.grace,
         firstPage: series.pages(index)[0] as SharedArrayBuffer,
@@ -142,19 +148,26 @@ export async function startServing(
           memory.forgetThread(index);
           pools.threadLost(index);
           cache.forgetThread(index);
+          parts?.forgetThread(index);
         },
         ejected: (upstream, ejection) => pools.ejected(upstream, ejection),
         failures: (failures) => failing.add(failures, now()),
+        part: (index, topic, values) => parts?.take(index, topic, values),
         nameEvent: (name, event, text) => series.nameEvent(name, event, text),
         fatal,
       });
     },
   });
+  parts = new ThreadParts({
+    fleet: runtime.fleet,
+    now,
+    toThreads: (topic, values) => runtime.threads.post({ type: 'topic', topic, values }),
+  });
   runtime.states.add(() => poolStates(runtime.pools, now()));
   runtime.states.add(() => failing.states(now()));
   shareFigures(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
-  return { runtime, series, cache, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
+  return { runtime, series, cache, parts, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
 }
 
 /** An unusable log destination is reported at startup. A later failure loses lines but does not stop the process. */

@@ -2,6 +2,7 @@
 // worker thread and for the data path in the main thread.
 
 import { measure } from './measure.ts';
+import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection } from '#proxy/contract/messages.ts';
@@ -27,6 +28,8 @@ export interface DataPlane {
   states(): readonly UnitState[];
   /** The fleet's secret of session tickets. */
   tickets(secret: TicketSecret): void;
+  /** What other threads or proxies have reported. */
+  topic?(topic: TopicName, values: FleetValues): void;
   cacheSegments?(segments: readonly Segment[]): void;
   /** Reopens the access log after rotation. */
   reopenLog(): void;
@@ -71,6 +74,9 @@ export function hostDataPlane(
         return;
       case 'tickets':
         plane.tickets(message.secret);
+        return;
+      case 'topic':
+        plane.topic?.(message.topic, message.values);
         return;
       case 'cacheSegments':
         plane.cacheSegments?.(message.segments);

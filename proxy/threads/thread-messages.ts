@@ -10,6 +10,7 @@
 //   drain{deadline}     ───▶
 //                       ◀───  drained{cut}
 
+import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
@@ -81,6 +82,7 @@ export type ToThread =
   | { type: 'live'; change: LiveChange }
   | { type: 'resolved'; names: ResolvedNames }
   | { type: 'servers'; news: ServerNews }
+  | { type: 'topic'; topic: TopicName; values: FleetValues }
   | { type: 'tickets'; secret: TicketSecret }
   /** The cache has shrunk. */
   | { type: 'cacheSegments'; segments: readonly Segment[] }
@@ -103,6 +105,8 @@ export type FromThread =
   | { type: 'states'; id: number; states: readonly UnitState[] }
   | { type: 'ejected'; upstream: string; ejection: Ejection }
   | { type: 'failures'; failures: readonly ServerFailures[] }
+  /** The thread's part of a fleet topic. */
+  | { type: 'part'; topic: TopicName; values: FleetValues }
   | { type: 'log'; level: LogLevel; fields: LogFields; message: string }
   /** What the cell `event` of a filter's counters is called. */
   | { type: 'event'; series: string; event: number; name: string }

@@ -6,6 +6,7 @@
 //      ▲                                          │ ends
 //      └──────────── back-off ────────────────────┘      more than 3 ends in a minute: fatal
 
+import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Rejection } from '#proxy/contract/messages.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
@@ -30,6 +31,7 @@ export interface ThreadGroupOptions {
   readonly nameEvent?: (series: string, event: number, name: string) => void;
   readonly ejected?: (upstream: string, ejection: Ejection) => void;
   readonly failures?: (failures: readonly ServerFailures[]) => void;
+  readonly part?: (index: number, topic: TopicName, values: FleetValues) => void;
   /** Too many threads ended: the process should end too. */
   readonly fatal: (error: Error) => void;
   /** A thread that stays on one unit for this long without responding is terminated. */
@@ -263,6 +265,9 @@ export class ThreadGroup implements AsyncDisposable {
         return;
       case 'failures':
         this.options.failures?.(message.failures);
+        return;
+      case 'part':
+        this.options.part?.(thread.index, message.topic, message.values);
         return;
       case 'event':
         this.options.nameEvent?.(message.series, message.event, message.name);

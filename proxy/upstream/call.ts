@@ -323,6 +323,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private leave(): void {
     this.addLoad(-1);
     this.owner.left(this);
+    this.callbacks.ended?.();
   }
 
   private poolAt(index: number): Pool | undefined {
@@ -349,6 +350,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (deadline !== undefined) {
       request.headers.set('grpc-timeout', writeTimeout(deadline - this.owner.now()));
     }
+    this.callbacks.sent?.();
     const send = ++this.sends;
     const exchange = connection.send(request, this.body?.copy() ?? null, this.target, this);
     // It may have failed, and another have begun, before send() returned.

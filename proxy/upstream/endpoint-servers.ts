@@ -26,3 +26,8 @@ export function endpointServers(
     tags: [],
   }));
 }
+
+/** Whether the targets of a pool, if it has any, are all terminating. */
+export function onlyTerminating({ servers }: UpstreamContent, endpoints: EndpointsContent | null): boolean {
+  return servers.length === 0 && endpoints?.addresses.some(({ ready, terminating }) => ready && !terminating) !== true;
+}

@@ -18,7 +18,7 @@ const idleConnections = { keepAlive: true, maxSockets: 32, maxFreeSockets: 4, ti
 export interface OutboundCall {
   readonly url: string;
   /** With a body it is a POST. */
-  readonly body?: string;
+  readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
   /** Takes any certificate. */
   readonly insecure?: boolean;

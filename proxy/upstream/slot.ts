@@ -12,6 +12,7 @@ export class UpstreamSlot implements Upstream {
   current: UpstreamInstance | null = null;
   /** It is kept here so that requests which have waited go to the instance that is current by then. */
   rate: PoolRate | null = null;
+  private watchers: Set<() => void> | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -19,6 +20,20 @@ export class UpstreamSlot implements Upstream {
 
   get title(): string {
     return this.current?.title ?? this.name;
+  }
+
+  get readyServers(): readonly string[] {
+    return this.current?.readyServers ?? noServers;
+  }
+
+  watch(fn: () => void): () => void {
+    (this.watchers ??= new Set()).add(fn);
+    return () => void this.watchers?.delete(fn);
+  }
+
+  /** Its servers may have changed. */
+  changed(): void {
+    if (this.watchers !== null) for (const fn of this.watchers) fn();
   }
 
   ownsCookie(pair: string): boolean {
@@ -36,4 +51,5 @@ export class UpstreamSlot implements Upstream {
   }
 }
 
+const noServers: readonly string[] = [];
 const noCall: UpstreamCall = { endpoint: '', cancel() {} };

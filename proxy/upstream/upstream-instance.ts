@@ -16,7 +16,7 @@ import { createClientAffinity } from './client-affinity.ts';
 import { type ConnectKit, type ConnectTarget, TlsTarget, tlsContext } from './connect.ts';
 import { Concurrency } from './concurrency.ts';
 import type { DeadlineQueue } from './deadlines.ts';
-import { endpointServers } from './endpoint-servers.ts';
+import { endpointServers, onlyTerminating } from './endpoint-servers.ts';
 import type { FailureTally } from './failure-tally.ts';
 import { Http2Pool } from './http2-pool.ts';
 import { IdleBudget } from './idle.ts';
@@ -68,6 +68,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** The version that has taken over. */
   private successor: UpstreamInstance | null = null;
   private targets: readonly Target[] = [];
+  /** Null until it is asked for. */
+  private ready: readonly string[] | null = null;
   private balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
   selector: Selector | null;
@@ -125,6 +127,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.kit) };
   }
 
+  get readyServers(): readonly string[] {
+    return (this.ready ??= onlyTerminating(this.content, this.endpoints) ? [] : this.targets.map(({ id }) => id));
+  }
+
   private get usable(): readonly Target[] {
     return this.selector?.usable ?? this.targets;
   }
@@ -158,7 +164,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (failed !== null && this.successor !== null) return this.successor.attempt(request, callbacks, failed);
     const tied = (this.logins !== null && this.logins.size > 0) || logsIn(request.headers);
     let target = failed === null ? null : this.another(request, callbacks, failed);
-    target ??= tied ? this.tiedTarget(request, callbacks) : this.pick(request, callbacks);
+    if (callbacks.server !== undefined) target = this.targets.find(({ id }) => id === callbacks.server) ?? null;
+    else target ??= tied ? this.tiedTarget(request, callbacks) : this.pick(request, callbacks);
     if (target === null) {
       const lacking = this.targets.length === 0 ? 'usable' : 'healthy';
       const error = new ProxyError('NoEndpoint', `${this.title} has no ${lacking} endpoint`);
@@ -189,6 +196,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   another(request: UpstreamRequest, callbacks: UpstreamCallbacks, refused: ReadonlySet<string>): Target | null {
+    if (callbacks.server !== undefined) return null;
     // What this one knows of endpoints is out of date.
     if (this.successor !== null) return this.successor.another(request, callbacks, refused);
     const upgrade = asksUpgrade(request);
@@ -381,6 +389,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     // Behind a single name, such as a headless Service, sessions and hashes have to tell the addresses apart.
     const splits = this.selector !== null && this.content.servers.length === 1 && this.content.endpoints === null;
     this.targets = splits ? targets.flatMap((target) => target.split()) : targets.slice();
+    this.ready = null;
     this.logins?.follow(this.targets);
     // Where others take part beside the Service, the balancer of the pool decides.
     const byClient = this.endpoints?.affinity === 'client' && this.content.servers.length === 0;

@@ -48,6 +48,12 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
+  /** One of `readyServers`. The request then goes to no other. Like `sent` and `ended`, only for pools without policies. */
+  readonly server?: string | undefined;
+  /** There is a connection, and the request is being written to it. */
+  sent?(): void;
+  /** The call is over, with its response body or tunnel. After a failure, this comes before error(). */
+  ended?(): void;
   /** Interim responses, except 100, which the HTTP client consumes, and 101, which is final. */
   inform(status: number, headers: HeaderList): void;
   /** The final head. `body` is null if the response has none; otherwise the receiver owns it. */
@@ -72,6 +78,10 @@ export interface Upstream {
   readonly title: string;
   /** Whether `name=value` is a cookie that the gateway has set for sticky sessions of this pool. */
   ownsCookie?(pair: string): boolean;
+  /** Servers that have an address and are not terminating. The same array until they change. */
+  readonly readyServers?: readonly string[];
+  /** Calls `fn` when `readyServers` may have changed, until the returned function is called. */
+  watch?(fn: () => void): () => void;
   /** Callbacks may be called before send() returns. */
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall;
 }

@@ -56,7 +56,7 @@ export const asyncSchema = z
       '5m',
     ).default('1s'),
     queue: integer('Unfinished calls per proxy. Further ones get 503.', 1, 100_000).default(1000),
-    parallel: integer('Calls that run at the same time, per proxy.', 1, 10_000).default(20),
+    parallel: integer('Calls that run at the same time, per proxy.', 1, 1000).default(20),
     callbackUrls: list(
       serverUrl('Scheme, host, port and the beginning of the path.'),
       64,

@@ -3,13 +3,17 @@
 
 import { z } from 'zod';
 import { defineFilterSchema, type FilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
-import { durationField } from '#proxy/primitives/duration.ts';
+import { durationField, durationMs } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, methodList, requiredText, text } from '#proxy/primitives/fields.ts';
 import { poolSchema } from '../pool-schema.ts';
 import { asyncSchema, coldStartSchema, functionRetrySchema } from './fields.ts';
+import { functionMetrics } from './metrics.ts';
 
 /** Selects the revision with this tag. */
 export const tagHeader = 'Knative-Serving-Tag';
+
+/** A runner keeps the time limit too. It answers first, so that its connection stays open. */
+const runnerSlackMs = 100;
 
 const named = z.strictObject({
   function: requiredText('Name of a FunctionSpec in the namespace of the pipeline.', 253),
@@ -49,12 +53,13 @@ const common = {
 export const expandedFunctionSchema = defineFilterSchema({
   ...common,
   spec: expanded,
-  pools: ({ revisions, timeout }) =>
+  metrics: functionMetrics,
+  pools: ({ revisions, timeout, runner }) =>
     revisions.map(({ name, pool }, index): PoolUse => ({
       path: `revisions[${index}].pool`,
       id: name,
       role: name,
-      pool: { ...pool, timeout },
+      pool: { ...pool, timeout: runner ? `${durationMs(timeout) + runnerSlackMs}ms` : timeout },
     })),
 });
 

@@ -803,7 +803,7 @@ spec:
                       description: Calls that run at the same time, per proxy.
                       format: int32
                       minimum: 1
-                      maximum: 10000
+                      maximum: 1000
                     callbackUrls:
                       maxItems: 64
                       type: array

@@ -1,0 +1,256 @@
+// The unfinished asynchronous calls of one function in this data thread. They live in memory only.
+//
+//   add ─▶ ready ─▶ running ─┬─▶ succeeded ──────────────┬─▶ callbacks ─▶ gone
+//            ▲               ├─▶ failed for good, too old ┘
+//            └─── paused ◀───┘                                cancel ─▶ gone, from any state before the callbacks
+
+import { ProxyError } from '#proxy/exchange/error.ts';
+import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
+import { durationMs } from '#proxy/primitives/duration.ts';
+import { AsyncRun, resultOfFailure, type AsyncRequest, type AsyncResult } from './async-run.ts';
+import { deliver, mayPass } from './callbacks.ts';
+import { failures } from './failures.ts';
+import type { FunctionState } from './function-state.ts';
+import type { Gate } from './gate.ts';
+import { Places } from './places.ts';
+import { Turns, type Line } from './turns.ts';
+
+/** For all functions of a thread, and at most a quarter of its memory budget. One function may use half of it. */
+const mostBytes = 128 * 1024 * 1024;
+const bytesOfCall = 1024;
+const longestPauseMs = 300_000;
+/** A call that has not run uses up no attempt, and should start soon after the function is back. */
+const longestUnsentPauseMs = 5000;
+const pauseAtShutdownMs = 100;
+
+const cancelled = new ProxyError('UpstreamCancelled', 'the call was cancelled');
+
+interface AsyncCall extends AsyncRequest {
+  /** The settings that it last had, for when the function is removed. */
+  gate: Gate;
+  readonly expiresAt: number;
+  bytes: number;
+  readySince: number;
+  attempts: number;
+  pauses: number;
+  startedAt: number;
+  durationMs: number;
+  last: AsyncResult | null;
+  run: AsyncRun | null;
+  cancelPause: (() => void) | null;
+  cancelExpiry: () => void;
+}
+
+export class AsyncQueue implements Line {
+  readonly places: Places;
+  private readonly state: FunctionState;
+  private readonly running: Places;
+  private readonly turns: Turns;
+  /** Those that can still be cancelled. */
+  private readonly calls = new Map<string, AsyncCall>();
+  private readonly ready = new Set<AsyncCall>();
+  /** With those whose callbacks are under way. */
+  private unfinished = 0;
+  private bytes = 0;
+  /** The part of `bytes` that results take. */
+  private resultBytes = 0;
+  private flushed: PromiseWithResolvers<void> | null = null;
+
+  constructor(state: FunctionState) {
+    const { title, functions } = state;
+    this.state = state;
+    this.places = new Places(`function ${title} calls`, functions.kit);
+    this.running = new Places(`function ${title} runs`, functions.kit);
+    this.turns = new Turns(`function ${title} async turns`, functions, this);
+  }
+
+  /** Returns why there is no room, or null. */
+  add(gate: Gate, request: AsyncRequest): string | null {
+    const { queue, maxAge } = gate.spec.async;
+    const { functions } = this.state;
+    const bytes = sizeOf(request);
+    if (this.bytes + bytes > byteLimit() / 2 || functions.asyncBytes + bytes > byteLimit()) {
+      return 'unfinished asynchronous calls have used up their memory';
+    }
+    if (!this.places.take(queue)) return `the \`async.queue\` of ${queue} calls is full`;
+    const call: AsyncCall = {
+      ...request,
+      gate,
+      expiresAt: functions.kit.now() + durationMs(maxAge),
+      bytes: 0,
+      readySince: 0,
+      attempts: 0,
+      pauses: 0,
+      startedAt: Date.now(),
+      durationMs: 0,
+      last: null,
+      run: null,
+      cancelPause: null,
+      cancelExpiry: gate.scope.timer(durationMs(maxAge), () => this.expire(call)),
+    };
+    this.charge(call, bytes);
+    this.calls.set(call.id, call);
+    this.unfinished++;
+    this.state.holders++;
+    gate.count('accepted');
+    this.makeReady(call);
+    return null;
+  }
+
+  cancel(id: string): boolean {
+    const call = this.calls.get(id);
+    if (call === undefined) return false;
+    this.stop(call);
+    call.gate.count('cancelled');
+    this.forget(call);
+    return true;
+  }
+
+  settingsChanged(): void {
+    const gate = this.state.liveGate;
+    for (const call of this.calls.values()) {
+      if (gate !== null) call.gate = gate;
+      else if (call.run === null) this.finish(call, resultOfFailure(failures.removed(call)));
+    }
+    this.turns.advanceSoon();
+  }
+
+  /** Calls use their remaining attempts without long pauses, so that receivers learn the outcome. */
+  flush(): Promise<void> {
+    if (this.unfinished === 0) return Promise.resolve();
+    if (this.flushed !== null) return this.flushed.promise;
+    this.flushed = Promise.withResolvers();
+    const { functions, title } = this.state;
+    functions.kit.warn({ function: title, calls: this.unfinished }, 'shutdown waits for asynchronous calls');
+    for (const call of this.calls.values()) if (call.cancelPause !== null) this.makeReady(call);
+    return this.flushed.promise;
+  }
+
+  advance(mayGo: (since: number) => boolean): void {
+    for (const call of this.ready) {
+      if (this.isBackedUp || !mayGo(call.readySince) || !this.running.take(call.gate.spec.async.parallel)) return;
+      this.ready.delete(call);
+      this.start(call);
+    }
+  }
+
+  oldest(): number | null {
+    const [first] = this.ready;
+    return this.isBackedUp ? null : (first?.readySince ?? null);
+  }
+
+  /** Slow receivers hold back new runs, whose results would need more memory. */
+  private get isBackedUp(): boolean {
+    return this.resultBytes > byteLimit() / 4;
+  }
+
+  private makeReady(call: AsyncCall): void {
+    call.cancelPause?.();
+    call.cancelPause = null;
+    call.readySince = call.gate.scope.now();
+    this.ready.add(call);
+    this.turns.advanceSoon();
+  }
+
+  private start(call: AsyncCall): void {
+    const { gate, head } = call;
+    const began = gate.scope.now();
+    head.headers.set('X-Retry', String(call.attempts));
+    head.headers.set('X-Retry-Max', String(gate.spec.async.maxAttempts));
+    call.startedAt = Date.now();
+    const run = new AsyncRun(gate, call, (result) => {
+      if (call.run !== run) return;
+      call.durationMs = gate.scope.now() - began;
+      this.endRun(call);
+      this.judge(call, result);
+    });
+    call.run = run;
+    run.begin();
+  }
+
+  private judge(call: AsyncCall, result: AsyncResult): void {
+    const { gate } = call;
+    const { maxAttempts, waitDuration } = gate.spec.async;
+    const { isUnsent, status } = result;
+    if (!isUnsent) call.attempts++;
+    const mayRepeat = isUnsent ? this.flushed === null : mayPass(status) && call.attempts < maxAttempts;
+    if (!mayRepeat || this.state.liveGate === null) return this.finish(call, result);
+    // Its body is not kept, because a thousand paused calls could hold a gigabyte.
+    call.last = { ...result, headers: {}, body: Buffer.alloc(0) };
+    if (gate.scope.now() >= call.expiresAt) return this.expire(call);
+    if (!isUnsent) gate.count('retries');
+    const doubled = durationMs(waitDuration) * 2 ** (isUnsent ? call.pauses++ : call.attempts - 1);
+    const ms = Math.min(doubled, isUnsent ? longestUnsentPauseMs : longestPauseMs) * (1 + gate.scope.random() / 4);
+    call.cancelPause = gate.scope.timer(this.flushed === null ? ms : pauseAtShutdownMs, () => this.makeReady(call));
+  }
+
+  /** An attempt that an instance works on may finish. */
+  private expire(call: AsyncCall): void {
+    if (call.run?.isSent === true) return;
+    const { last, gate } = call;
+    const detail = `it is older than its \`async.maxAge\` of ${gate.spec.async.maxAge}${last === null ? '' : ` (${last.detail})`}`;
+    const body = Buffer.alloc(0);
+    this.finish(call, { status: last?.status ?? 504, headers: {}, body, fault: 'expired', detail, isUnsent: true });
+  }
+
+  private finish(call: AsyncCall, result: AsyncResult): void {
+    const { gate, id, callback, startedAt, attempts } = call;
+    const { onSuccess, onFailure } = gate.spec.async;
+    const hasSucceeded = result.status < 400;
+    this.stop(call);
+    gate.count(hasSucceeded ? 'succeeded' : 'failed');
+    if (!hasSucceeded) {
+      const tried = `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`;
+      this.state.troubles.note('dropping calls', `asynchronous call ${id} failed after ${tried}: ${result.detail}`);
+    }
+    const urls = [callback, (hasSucceeded ? onSuccess : onFailure)?.url].flatMap((url) => url ?? []);
+    const { length } = result.body;
+    this.charge(call, length);
+    this.resultBytes += length;
+    const delivery = { id, result, startedAt, durationMs: call.durationMs, attempts };
+    void Promise.all(urls.map((url) => deliver(gate, url, delivery))).finally(() => {
+      this.resultBytes -= length;
+      this.forget(call);
+      if (this.ready.size > 0) this.turns.advanceSoon();
+    });
+  }
+
+  private stop(call: AsyncCall): void {
+    const { run } = call;
+    this.calls.delete(call.id);
+    if (this.ready.delete(call)) this.turns.advanceSoon();
+    call.cancelExpiry();
+    call.cancelPause?.();
+    if (run === null) return;
+    this.endRun(call);
+    run.cancel(cancelled);
+  }
+
+  private endRun(call: AsyncCall): void {
+    call.run = null;
+    this.running.release();
+    this.turns.freed();
+  }
+
+  private forget(call: AsyncCall): void {
+    this.charge(call, -call.bytes);
+    this.places.release();
+    this.state.functions.release(this.state);
+    if (--this.unfinished === 0) this.flushed?.resolve();
+  }
+
+  private charge(call: AsyncCall, bytes: number): void {
+    call.bytes += bytes;
+    this.bytes += bytes;
+    this.state.functions.asyncBytes += bytes;
+  }
+}
+
+function byteLimit(): number {
+  return Math.min(mostBytes, memoryBudget.limit / 4);
+}
+
+function sizeOf({ head: { target, headers }, body }: AsyncRequest): number {
+  const texts = [target, ...headers.names, ...headers.values];
+  return texts.reduce((sum, text) => sum + text.length, bytesOfCall + body.length);
+}

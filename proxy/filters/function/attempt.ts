@@ -1,0 +1,111 @@
+// One request to one instance. It holds its permit until the response has ended, and says what the outcome means.
+
+import { coldStartHeader, failureHeader, revisionHeader } from '#proxy/contract/function-unit.ts';
+import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import { discardAnswer } from '#proxy/upstream/discard.ts';
+import type { Upstream, UpstreamCall, UpstreamCallbacks } from '#proxy/upstream/upstream.ts';
+import type { Invocation } from './invocation.ts';
+import type { Permit, Revision } from './revision.ts';
+
+const failureName = failureHeader.toLowerCase();
+const coldStartName = coldStartHeader.toLowerCase();
+
+/** Nothing was sent, and a new or restarted instance would help. */
+const notListening: ReadonlySet<ProxyErrorCode> = new Set(['ConnectFailed', 'ConnectTimeout', 'NoEndpoint']);
+
+export class Attempt implements UpstreamCallbacks {
+  readonly server: string | undefined;
+  readonly upstream: Upstream;
+  readonly startedAt: number;
+  /** Why a runner answered instead of the function. */
+  runnerFailure: string | undefined = undefined;
+  /** The runner had to start a worker. */
+  wasCold = false;
+  /** The instance is not ready for the request, and has not processed it. */
+  isTurnedAway = false;
+  private readonly invocation: Invocation;
+  private readonly revision: Revision;
+  private readonly isRunner: boolean;
+  private permit: Permit | null;
+  private call: UpstreamCall | null = null;
+  private hasHead = false;
+
+  constructor(invocation: Invocation, upstream: Upstream, permit: Permit, now: number) {
+    this.invocation = invocation;
+    this.revision = invocation.revision;
+    this.isRunner = invocation.gate.spec.runner;
+    this.upstream = upstream;
+    this.permit = permit;
+    this.server = permit.server;
+    this.startedAt = now;
+  }
+
+  get endpoint(): string {
+    return this.call?.endpoint ?? '';
+  }
+
+  get account(): BodyAccount | null {
+    return this.invocation.account;
+  }
+
+  send(): void {
+    const { request } = this.invocation;
+    if (this.isRunner) request.headers.set(revisionHeader, this.revision.usage.key);
+    this.call = this.upstream.send(request, this);
+  }
+
+  cancel(cause: ProxyError): void {
+    this.call?.cancel(cause);
+    this.release();
+  }
+
+  /** The response is not wanted, because there will be another attempt. */
+  discard(body: Body | null): void {
+    if (this.call !== null) discardAnswer(this.call, this.invocation.request, body);
+  }
+
+  sent(): void {
+    if (this.permit !== null) this.revision.accepted(this.permit);
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    this.invocation.inform(status, headers);
+  }
+
+  head(head: ResponseHead, body: Body | null): void {
+    this.hasHead = true;
+    if (this.isRunner) {
+      const { headers } = head;
+      this.runnerFailure = head.status < 400 ? undefined : headers.get(failureName);
+      this.wasCold = headers.has(coldStartName);
+      if (this.wasCold) headers.delete(coldStartName);
+    }
+    if (this.runnerFailure === 'UnknownRevision') this.turnAway('the runner does not have it yet');
+    this.invocation.answered(this, head, body);
+  }
+
+  error(cause: ProxyError): void {
+    if (notListening.has(cause.code)) this.turnAway(`${this.endpoint}: ${cause.message}`);
+    this.release();
+    this.invocation.broke(this, cause);
+  }
+
+  ended(): void {
+    if (!this.hasHead) return;
+    this.release();
+    this.invocation.ended(this);
+  }
+
+  private turnAway(reason: string): void {
+    this.isTurnedAway = true;
+    if (this.permit !== null) this.revision.refused(this.permit, reason);
+  }
+
+  private release(): void {
+    if (this.permit !== null) this.revision.release(this.permit);
+    this.permit = null;
+  }
+}

@@ -1,0 +1,56 @@
+// A client cancels an asynchronous call at any thread of any proxy, but only one has the call. The others publish the
+// cancellation for a moment in the fleet topic `cancels`.
+
+import { fleetTopics } from '#proxy/contract/fleet-topics.ts';
+import type { DataThread, ThreadKit } from '#proxy/pipeline/data-thread.ts';
+
+const publishedMs = 2000;
+const batchMs = 10;
+/** So that the clients of one function cannot displace those of others. */
+const mostPerFunction = 100;
+
+export class Cancellations {
+  private readonly kit: ThreadKit;
+  /** Ids of calls by function. */
+  private readonly published = new Map<string, Set<string>>();
+  private size = 0;
+  private isDue = false;
+
+  constructor(thread: DataThread, cancel: (title: string, id: string) => void) {
+    this.kit = thread.kit;
+    thread.listens('cancels', (values) => {
+      for (const key of Object.keys(values)) {
+        const slash = key.lastIndexOf('/');
+        cancel(key.slice(0, slash), key.slice(slash + 1));
+      }
+    });
+  }
+
+  /** False if there are too many at the moment. */
+  publish(title: string, id: string): boolean {
+    const ids = this.published.get(title) ?? new Set<string>();
+    if (ids.has(id)) return true;
+    if (ids.size >= mostPerFunction || this.size >= fleetTopics.cancels.mostKeys) return false;
+    this.published.set(title, ids.add(id));
+    this.changed(1);
+    this.kit.timer(publishedMs, () => {
+      ids.delete(id);
+      if (ids.size === 0) this.published.delete(title);
+      this.changed(-1);
+    });
+    return true;
+  }
+
+  private changed(by: number): void {
+    this.size += by;
+    if (this.isDue) return;
+    this.isDue = true;
+    this.kit.timer(batchMs, () => {
+      this.isDue = false;
+      const entries = [...this.published].flatMap(([title, ids]) =>
+        Array.from(ids, (id) => [`${title}/${id}`, 1] as const),
+      );
+      this.kit.report('cancels', Object.fromEntries(entries));
+    });
+  }
+}

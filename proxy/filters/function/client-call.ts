@@ -1,0 +1,69 @@
+// A call whose client waits for the response.
+
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import type { AbortListener, Deferred, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
+import { failCall } from '../pool-call.ts';
+import { baseOf, UpstreamResponse } from '../upstream-response.ts';
+import type { Attempt } from './attempt.ts';
+import type { Failure } from './failures.ts';
+import type { Gate } from './gate.ts';
+import { Invocation } from './invocation.ts';
+
+export class ClientCall extends Invocation implements AbortListener {
+  readonly turn: Deferred;
+  private readonly ctx: RequestContext;
+
+  constructor(gate: Gate, request: PipelineRequest, ctx: RequestContext) {
+    super(gate, request);
+    this.ctx = ctx;
+    this.turn = ctx.defer(this);
+  }
+
+  get account(): BodyAccount | null {
+    return this.ctx.peer.memory ?? null;
+  }
+
+  protected get retries(): boolean {
+    return true;
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    this.ctx.inform(status, headers);
+  }
+
+  aborted(cause: ProxyError): string {
+    this.abandon(cause);
+    return failCall(this.ctx, cause);
+  }
+
+  protected note({ upstream, endpoint, startedAt }: Attempt, status: number, error: ProxyError | null): void {
+    const durationMs = this.gate.scope.now() - startedAt;
+    const { name, title } = upstream;
+    this.ctx.noteUpstream({ upstream: name, title, endpoint, status, durationMs, error: error?.code ?? null });
+  }
+
+  protected respond(head: ResponseHead, body: Body | null, failure: Failure | null): void {
+    const { ctx } = this;
+    ctx.response = new UpstreamResponse(head, body, baseOf(ctx.response));
+    if (failure !== null) ctx.addTag(failure.error.message);
+    this.turn.complete(head.status < 500 ? '' : failure?.reason === 'timeout' ? 'timeout' : 'failureCode');
+  }
+
+  protected fail(failure: Failure): void {
+    this.turn.complete(answerFailure(this.ctx, failure));
+  }
+}
+
+/** Returns the result of the node. */
+export function answerFailure(
+  ctx: RequestContext,
+  { error, retryAfter }: Pick<Failure, 'error' | 'retryAfter'>,
+): string {
+  const result = failCall(ctx, error);
+  if (retryAfter === undefined) return result;
+  ctx.response?.headers.set('Retry-After', retryAfter);
+  return 'shortCircuited';
+}

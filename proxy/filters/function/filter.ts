@@ -1,0 +1,71 @@
+// Function: calls a function, whatever runs it. It chooses a revision, holds the request until an instance can take it,
+// and tells the operator how much the function is used.
+
+import type { LiveState } from '#proxy/contract/live-state.ts';
+import { ProxyError } from '#proxy/exchange/error.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { defineFilter, type FilterInstance, type HandleResult, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { failCall } from '../pool-call.ts';
+import { acceptCall, asksAsync, cancelCall, cancelledBy } from './async-door.ts';
+import { ClientCall } from './client-call.ts';
+import { Gate } from './gate.ts';
+import { expandedFunctionSchema } from './schema.ts';
+
+export const functionFilter = defineFilter({
+  schema: expandedFunctionSchema,
+  create: (spec, scope) => new FunctionFilter(new Gate(spec, scope)),
+});
+
+class FunctionFilter implements FilterInstance {
+  private readonly gate: Gate;
+
+  constructor(gate: Gate) {
+    this.gate = gate;
+  }
+
+  handle(ctx: RequestContext): HandleResult {
+    const { gate } = this;
+    const { request } = ctx;
+    if (request === null) return failCall(ctx, new ProxyError('Internal', `no request in ${ctx.namespace}`));
+    // There may be a forward proxy in the same pipeline.
+    if (request.method === 'CONNECT')
+      return failCall(ctx, new ProxyError('MethodNotImplemented', 'a Function has no tunnels'));
+    const { async, methods } = gate.spec;
+    const cancelled = async.enabled ? cancelledBy(request) : null;
+    if (cancelled !== null) return cancelCall(ctx, gate, cancelled);
+    if (methods.length > 0 && !(methods as readonly string[]).includes(request.method)) {
+      reject(
+        ctx,
+        rejection(gate.scope, 405, 'not one of `route.methods`'),
+        HeaderList.of(['Allow', methods.join(', ')]),
+      );
+      return 'clientError';
+    }
+    if (async.enabled && asksAsync(request)) return acceptCall(ctx, gate, request);
+    ctx.keepBody(request);
+    const call = new ClientCall(gate, request, ctx);
+    call.begin();
+    return call.turn;
+  }
+
+  activate(): void {
+    this.gate.activate();
+  }
+
+  retire(): void {
+    this.gate.retire();
+  }
+
+  states(): Iterable<LiveState> {
+    return this.gate.state.states();
+  }
+
+  flush(): Promise<void> {
+    return this.gate.state.flush();
+  }
+
+  dispose(): void {
+    this.gate.dispose();
+  }
+}

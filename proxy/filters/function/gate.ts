@@ -1,0 +1,95 @@
+// One version of a function's settings, as one filter has them, and the choice of a revision.
+
+import { ProxyError } from '#proxy/exchange/error.ts';
+import type { FilterScope, Meter } from '#proxy/pipeline/filter.ts';
+import { durationMs } from '#proxy/primitives/duration.ts';
+import { Functions, type FunctionState } from './function-state.ts';
+import { cellOf, type Counted } from './metrics.ts';
+import { Revision } from './revision.ts';
+import type { ExpandedFunction } from './schema.ts';
+
+export class Gate {
+  readonly spec: ExpandedFunction;
+  readonly scope: FilterScope;
+  readonly state: FunctionState;
+  readonly meter: Meter;
+  readonly timeout: number;
+  readonly revisions: readonly Revision[];
+  /** Null if there are none. */
+  readonly tags: ReadonlyMap<string, Revision> | null;
+  private readonly fallback: Revision;
+  /** One entry for each percent; empty if one revision has all. */
+  private readonly shares: readonly Revision[];
+  private isRetired = false;
+  private unwatch: readonly (() => void)[] = [];
+  private errors: Map<string, ProxyError> | null = null;
+
+  constructor(spec: ExpandedFunction, scope: FilterScope) {
+    const functions = scope.thread().once('functions', (thread) => new Functions(thread));
+    const upstreams = spec.revisions.map((_, index) => scope.upstream(`revisions[${index}].pool`));
+    const state = (this.state = functions.hold(scope.tenant, spec.function));
+    const made = spec.revisions.map((stated, index) => ({
+      ...stated,
+      revision: new Revision(state, { ...stated, upstream: upstreams[index] ?? null }),
+    }));
+    const shares = made.flatMap(({ percent, revision }) => Array.from({ length: percent }, () => revision));
+    const tags = made.flatMap(({ tags: names, revision }) => names.map((tag) => [tag, revision] as const));
+    this.spec = spec;
+    this.scope = scope;
+    this.meter = scope.meter(spec.function);
+    this.timeout = durationMs(spec.timeout);
+    this.fallback = shares[0] ?? new Revision(state, { name: spec.function, upstream: null, concurrency: 0 });
+    this.shares = shares.every((revision) => revision === this.fallback) ? [] : shares;
+    this.tags = tags.length === 0 ? null : new Map(tags);
+    this.revisions = [...new Set([this.fallback, ...made.map(({ revision }) => revision)])];
+  }
+
+  /** The settings that apply now; null if the function was removed. */
+  get current(): Gate | null {
+    return this.isRetired ? this.state.liveGate : this;
+  }
+
+  /** As in Knative, an unknown tag counts as none. */
+  choose(tag: string | undefined): Revision {
+    const tagged = tag === undefined ? undefined : this.tags?.get(tag);
+    const { shares, fallback } = this;
+    if (tagged !== undefined || shares.length === 0) return tagged ?? fallback;
+    return shares[Math.floor(this.scope.random() * shares.length)] ?? fallback;
+  }
+
+  count(counted: Counted, amount = 1): void {
+    this.meter.add(cellOf(counted), amount);
+  }
+
+  /** Refusals come in bursts, and an error costs more than its response. `detail` must be one of a few texts. */
+  error(code: 'NoEndpoint' | 'PoolFull', detail: string): ProxyError {
+    const error = this.errors?.get(detail) ?? new ProxyError(code, detail);
+    (this.errors ??= new Map()).set(detail, error);
+    return error;
+  }
+
+  activate(): void {
+    this.state.gates.add(this);
+    this.state.functions.demand.addFilters(1);
+    this.unwatch = this.revisions.flatMap(
+      (revision) => revision.upstream?.watch?.(() => revision.serversChanged()) ?? [],
+    );
+  }
+
+  retire(): void {
+    this.isRetired = true;
+    this.state.gates.delete(this);
+    this.state.functions.demand.addFilters(-1);
+    for (const unwatch of this.unwatch) unwatch();
+    // After the whole change, when all pipelines of the function are new.
+    queueMicrotask(() => {
+      const waiters = this.revisions.flatMap((revision) => [...revision.waiters]);
+      for (const waiter of waiters.toSorted((a, b) => a.waitsSince - b.waitsSince)) waiter.reconsider();
+      this.state.settingsChanged();
+    });
+  }
+
+  dispose(): void {
+    this.state.functions.release(this.state);
+  }
+}

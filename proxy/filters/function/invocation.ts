@@ -1,0 +1,265 @@
+// One call of a function, from the choice of a revision to the end of the response. Subclasses say who gets the outcome.
+//
+//   admit ─┬─▶ attempt ─┬─▶ response ─▶ its end
+//     ▲    │      ▲     ├─▶ turned away unprocessed ─▶ admit, without using up an attempt
+//     │    └─▶ wait     └─▶ failure ─┬─▶ error
+//     └────────── pause ◀────────────┘
+//
+// A request for a warm function takes the top line, and has no timer of its own: the pool keeps the time limit.
+
+import { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body, RepeatableBody, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import { durationMs } from '#proxy/primitives/duration.ts';
+import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { Attempt } from './attempt.ts';
+import { failures, runnerFailure, type Failure } from './failures.ts';
+import type { Gate } from './gate.ts';
+import type { Permit, Revision } from './revision.ts';
+import { tagHeader } from './schema.ts';
+import { TimedBody } from './timed-body.ts';
+import type { Waiter } from './waiting-room.ts';
+
+const tagName = tagHeader.toLowerCase();
+
+export abstract class Invocation implements Waiter {
+  gate: Gate;
+  revision: Revision;
+  readonly request: UpstreamRequest;
+  waitsSince = 0;
+  private readonly startedAt: number;
+  private attempt: Attempt | null = null;
+  /** Those that an instance may have processed. */
+  private attempts = 0;
+  /** When the first of them began. */
+  private sentAt = 0;
+  private status = 0;
+  /** Of the wait, the pause or the time limit, of which there is one at a time. */
+  private cancelTimer: (() => void) | null = null;
+  private hasWaited = false;
+  private isCold = false;
+  private isOver = false;
+
+  constructor(gate: Gate, request: UpstreamRequest) {
+    this.gate = gate;
+    this.request = request;
+    this.startedAt = gate.scope.now();
+    this.revision = this.choose(gate);
+  }
+
+  abstract get account(): BodyAccount | null;
+  abstract inform(status: number, headers: HeaderList): void;
+  /** Whether `retry` of the function applies. */
+  protected abstract get retries(): boolean;
+  protected abstract note(attempt: Attempt, status: number, error: ProxyError | null): void;
+  protected abstract respond(head: ResponseHead, body: Body | null, failure: Failure | null): void;
+  protected abstract fail(failure: Failure): void;
+
+  /** An instance has the request. */
+  get isSent(): boolean {
+    return this.attempt !== null;
+  }
+
+  begin(): void {
+    this.revision.usage.enter(this.startedAt);
+    this.admit(this.startedAt);
+  }
+
+  /** Nobody wants the outcome. Only before respond() or fail(). */
+  abandon(cause: ProxyError): void {
+    if (this.isOver) return;
+    this.stop(cause);
+    this.finish();
+  }
+
+  // ── from the waiting room ──
+
+  proceed(permit: Permit): void {
+    this.stopTimer();
+    this.send(permit, this.gate.scope.now());
+  }
+
+  reconsider(): void {
+    this.stop(null);
+    this.admit(this.gate.scope.now());
+  }
+
+  // ── from the attempt ──
+
+  answered(attempt: Attempt, head: ResponseHead, body: Body | null): void {
+    const { status } = head;
+    this.stopTimer();
+    this.note(attempt, status, null);
+    if (status >= 400 && this.repeats(attempt, status)) return attempt.discard(body);
+    const failure = attempt.runnerFailure === undefined ? null : runnerFailure(this, attempt.runnerFailure);
+    if (failure !== null) this.record(failure);
+    this.countColdStart(attempt);
+    this.status = status;
+    // A response of known length is complete in the function, and only waits for the client.
+    this.respond(head, body === null || body.length >= 0 || status === 101 ? body : this.timed(body), failure);
+  }
+
+  broke(attempt: Attempt, cause: ProxyError): void {
+    this.stopTimer();
+    this.note(attempt, 0, cause);
+    const isLate = cause.code === 'UpstreamTimeout';
+    if (cause.source === 'upstream' && !isLate && this.repeats(attempt, 'connect')) return;
+    this.attempt = null;
+    if (isLate && this.left() < 1) this.giveUp(failures.timeout(this));
+    else this.giveUp(failures.broken(this, cause));
+  }
+
+  ended(attempt: Attempt): void {
+    if (attempt === this.attempt) this.finish();
+  }
+
+  private choose(gate: Gate): Revision {
+    return gate.choose(gate.tags === null ? undefined : this.request.headers.get(tagName));
+  }
+
+  private admit(now: number): void {
+    const gate = this.gate.current;
+    if (gate === null) return this.giveUp(failures.removed(this));
+    if (gate !== this.gate) {
+      this.revision.usage.leave(now);
+      this.gate = gate;
+      this.revision = this.choose(gate);
+      this.revision.usage.enter(now);
+    }
+    if (gate.spec.stopped) return this.giveUp(failures.stopped(this));
+    const { revision } = this;
+    const othersWait = revision.waiters.size > 0 || (revision.concurrency > 0 && gate.state.room.turns.isContended);
+    const permit = othersWait ? null : revision.take();
+    if (permit === null) this.wait(now);
+    else this.send(permit, now);
+  }
+
+  private startWaiting(now: number): void {
+    if (!this.hasWaited) this.waitsSince = now;
+    this.hasWaited = true;
+    this.isCold ||= this.revision.isCold;
+  }
+
+  private wait(now: number): void {
+    const { gate, revision } = this;
+    this.startWaiting(now);
+    if (!gate.state.room.enter(this, revision, gate.spec.coldStart.queue)) return this.giveUp(failures.queueFull(this));
+    const ms = this.waitLeft();
+    const limit = this.attempts > 0 ? this.left() : Number.POSITIVE_INFINITY;
+    this.startTimer(Math.min(ms, limit), () => {
+      this.stop(null);
+      this.giveUp(limit < ms ? failures.timeout(this) : failures.waitedInVain(this));
+    });
+  }
+
+  private send(permit: Permit, now: number): void {
+    const { upstream } = this.revision;
+    if (upstream === null) throw new Error('a revision without a pool has given a permit');
+    if (this.attempts++ === 0) this.sentAt = now;
+    else this.startTimer(this.left(), () => this.expire());
+    this.attempt = new Attempt(this, upstream, permit, now);
+    this.attempt.send();
+  }
+
+  private expire(): void {
+    const failure = failures.timeout(this);
+    this.stop(failure.error);
+    this.giveUp(failure);
+  }
+
+  /** Arranges the next attempt, if there may be one. */
+  private repeats(attempt: Attempt, outcome: number | 'connect'): boolean {
+    if (!canResend(this.request.body)) return false;
+    const { scope, spec } = this.gate;
+    if (attempt.isTurnedAway) {
+      this.attempts--;
+      this.attempt = null;
+      this.startWaiting(attempt.startedAt);
+      this.startTimer(0, () =>
+        this.waitLeft() > 0 ? this.admit(scope.now()) : this.giveUp(failures.waitedInVain(this)),
+      );
+      return true;
+    }
+    const { maxAttempts, waitDuration, on } = spec.retry;
+    if (this.attempts >= maxAttempts || !this.retries || !on.includes(outcome)) return false;
+    const pause = durationMs(waitDuration) * 2 ** (this.attempts - 1) * (1 + scope.random() / 4);
+    if (pause >= this.left()) return false;
+    this.gate.count('retries');
+    this.countColdStart(attempt);
+    this.attempt = null;
+    this.hasWaited = false;
+    this.startTimer(pause, () => this.admit(scope.now()));
+    return true;
+  }
+
+  private timed(body: Body): Body {
+    const timed = new TimedBody(body);
+    this.startTimer(this.left(), () => {
+      const failure = failures.timeout(this);
+      this.record(failure);
+      timed.cutOff(failure.error);
+    });
+    return timed;
+  }
+
+  /** Milliseconds until the time limit. */
+  private left(): number {
+    return this.sentAt + this.gate.timeout - this.gate.scope.now();
+  }
+
+  private waitLeft(): number {
+    return this.waitsSince + durationMs(this.gate.spec.coldStart.timeout) - this.gate.scope.now();
+  }
+
+  private countColdStart({ wasCold, startedAt }: Attempt): void {
+    if (this.isCold || wasCold) this.gate.count('cold_starts');
+    if (this.isCold) this.gate.count('cold_start_wait_seconds', (startedAt - this.waitsSince) / 1000);
+    this.isCold = false;
+  }
+
+  private giveUp(failure: Failure): void {
+    this.status = failure.error.status;
+    this.record(failure);
+    this.finish();
+    this.fail(failure);
+  }
+
+  private record({ reason, trouble, error }: Failure): void {
+    if (reason !== null) this.gate.count(reason);
+    if (trouble !== null) this.gate.state.troubles.note(trouble, error.message);
+  }
+
+  /** Ends the wait, the pause or the attempt. */
+  private stop(cause: ProxyError | null): void {
+    const { attempt } = this;
+    this.stopTimer();
+    this.attempt = null;
+    if (this.hasWaited) this.gate.state.room.leave(this, this.revision);
+    if (attempt === null || cause === null) return;
+    this.note(attempt, 0, cause);
+    attempt.cancel(cause);
+  }
+
+  private finish(): void {
+    if (this.isOver) return;
+    const now = this.gate.scope.now();
+    this.isOver = true;
+    this.stopTimer();
+    this.revision.usage.leave(now);
+    this.gate.meter.request(this.status, now - this.startedAt);
+  }
+
+  private startTimer(ms: number, fn: () => void): void {
+    this.cancelTimer = this.gate.scope.timer(Math.max(0, ms), fn);
+  }
+
+  private stopTimer(): void {
+    this.cancelTimer?.();
+    this.cancelTimer = null;
+  }
+}
+
+function canResend(body: Body | RepeatableBody | null): boolean {
+  return body === null || ('copy' in body && body.repeatable);
+}

@@ -1,0 +1,47 @@
+// What is counted for each function, and in which cell.
+
+import type { FilterMetrics } from '#proxy/contract/filter-schema.ts';
+
+const failures = [
+  'stopped',
+  'queue_full',
+  'no_instance',
+  'busy',
+  'timeout',
+  'connection',
+  'exception',
+  'out_of_memory',
+  'load_failed',
+] as const;
+export type FailureReason = (typeof failures)[number];
+
+const plain = {
+  cold_starts: 'Requests that waited for an instance of the function to start.',
+  cold_start_wait_seconds: 'Time that requests waited in the proxy for an instance of the function to start.',
+  retries: 'Further attempts of calls of the function.',
+} as const;
+
+const asyncEvents = ['accepted', 'refused', 'succeeded', 'failed', 'cancelled', 'callback_failed'] as const;
+
+export type Counted = FailureReason | keyof typeof plain | (typeof asyncEvents)[number];
+
+export const functionMetrics: FilterMetrics = {
+  prefix: 'easegress_function',
+  label: 'function',
+  what: 'for the function',
+  failures,
+  counters: [
+    ...Object.entries(plain).map(([name, help]) => ({ name: `easegress_function_${name}_total`, help })),
+    ...asyncEvents.map((event) => ({
+      name: 'easegress_function_async_events_total',
+      help: 'Events of asynchronous calls of the function.',
+      labels: `event="${event}"`,
+    })),
+  ],
+};
+
+const cells: readonly string[] = [...failures, ...Object.keys(plain), ...asyncEvents];
+
+export function cellOf(counted: Counted): number {
+  return cells.indexOf(counted);
+}

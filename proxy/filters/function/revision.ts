@@ -1,0 +1,128 @@
+// One revision behind one filter: which of its instances can take a request now.
+//
+// Kubernetes lists an instance a moment longer than it listens, and a runner gets a revision a moment later than a proxy.
+// An instance that turns a request away unprocessed is therefore left alone briefly, and then tried by one request.
+
+import { demandKey } from '#proxy/contract/function-demand.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { Usage } from './demand.ts';
+import type { FunctionState } from './function-state.ts';
+import type { InstanceKey } from './places.ts';
+import type { Waiter } from './waiting-room.ts';
+
+const restMs = 50;
+const noServers: readonly string[] = [];
+
+/** The right to send one request. */
+export interface Permit {
+  /** Undefined = the pool chooses. */
+  readonly server: string | undefined;
+  /** Of InstancePlaces; 0 = none. */
+  readonly entry: number;
+}
+
+const anyServer: Permit = { server: undefined, entry: 0 };
+
+export class Revision {
+  readonly name: string;
+  /** Null stands in for the revisions of a function that has none yet. */
+  readonly upstream: Upstream | null;
+  readonly concurrency: number;
+  readonly usage: Usage;
+  /** In order of arrival. */
+  readonly waiters = new Set<Waiter>();
+  /** Why an instance last turned a request away, until one takes a request. */
+  refusal = '';
+  private readonly state: FunctionState;
+  /** Servers that have turned a request away, and whether they may be tried again. Null = none. */
+  private resting: Map<Permit['server'], boolean> | null = null;
+  private keyedServers = noServers;
+  private keys: readonly InstanceKey[] = [];
+
+  constructor(state: FunctionState, parts: Pick<Revision, 'name' | 'upstream' | 'concurrency'>) {
+    this.state = state;
+    this.name = parts.name;
+    this.upstream = parts.upstream;
+    this.concurrency = parts.concurrency;
+    this.usage = new Usage(demandKey(state.namespace, parts.name), state.functions.demand);
+  }
+
+  get servers(): readonly string[] {
+    return this.upstream?.readyServers ?? noServers;
+  }
+
+  /** No instance takes requests, as opposed to all of them being busy. */
+  get isCold(): boolean {
+    const { servers, resting } = this;
+    if (servers.length === 0 || resting === null) return servers.length === 0;
+    return this.concurrency === 0 || servers.every((server) => resting.has(server));
+  }
+
+  take(): Permit | null {
+    const { servers } = this;
+    if (servers.length === 0) return null;
+    if (this.concurrency > 0) return this.takeInstance(servers);
+    if (this.resting === null) return anyServer;
+    if (this.resting.get(undefined) === false) return null;
+    this.rest(undefined);
+    return anyServer;
+  }
+
+  release({ entry }: Permit): void {
+    if (entry === 0) return;
+    this.state.functions.instances.release(entry);
+    this.state.room.turns.freed();
+  }
+
+  refused({ server }: Permit, reason: string): void {
+    this.refusal = reason;
+    if (this.resting?.get(server) !== false) this.rest(server);
+  }
+
+  accepted({ server }: Permit): void {
+    if (this.resting?.delete(server) !== true) return;
+    if (this.resting.size === 0) this.resting = null;
+    this.refusal = '';
+    this.wake();
+  }
+
+  serversChanged(): void {
+    this.resting = null;
+    this.refusal = '';
+    this.wake();
+  }
+
+  private wake(): void {
+    if (this.waiters.size > 0) this.state.room.turns.advanceSoon();
+  }
+
+  private rest(server: Permit['server']): void {
+    const resting = (this.resting ??= new Map());
+    resting.set(server, false);
+    this.state.functions.kit.timer(restMs, () => {
+      if (!resting.has(server)) return;
+      resting.set(server, true);
+      this.wake();
+    });
+  }
+
+  /** Begins at a random instance, so that proxies, which do not know each other's requests, spread theirs. */
+  private takeInstance(servers: readonly string[]): Permit | null {
+    const { instances } = this.state.functions;
+    if (servers !== this.keyedServers) {
+      this.keyedServers = servers;
+      this.keys = servers.map((server) => instances.keyOf(`${this.usage.key} ${server}`));
+    }
+    const start = Math.floor(Math.random() * servers.length);
+    for (let i = 0; i < servers.length; i++) {
+      const index = (start + i) % servers.length;
+      const [server, key] = [servers[index], this.keys[index]];
+      const mayTry = this.resting?.get(server);
+      const entry = key === undefined || mayTry === false ? 0 : instances.take(key, this.concurrency);
+      if (entry === 0) continue;
+      if (mayTry === true) this.rest(server);
+      return { server, entry };
+    }
+    return null;
+  }
+}

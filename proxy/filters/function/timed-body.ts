@@ -1,0 +1,20 @@
+// A response body that is cut off when the time of its call is over.
+
+import { BodyRelay } from '#proxy/exchange/body-relay.ts';
+import type { ProxyError } from '#proxy/exchange/error.ts';
+import type { BodySink } from '#proxy/exchange/exchange.ts';
+
+export class TimedBody extends BodyRelay {
+  private cause: ProxyError | null = null;
+
+  override start(sink: BodySink): void {
+    if (this.cause === null) super.start(sink);
+    else sink.error(this.cause);
+  }
+
+  cutOff(cause: ProxyError): void {
+    if (this.over) return;
+    this.cause = cause;
+    this.breakOff(cause);
+  }
+}

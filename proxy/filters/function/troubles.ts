@@ -1,0 +1,44 @@
+// Explains the failures of a function in the log, once a minute for each kind, and in live states, for a minute.
+
+import type { LiveState } from '#proxy/contract/live-state.ts';
+import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+
+const minuteMs = 60_000;
+
+/** As in "the function is …". */
+export type Trouble = 'unavailable' | 'overloaded' | 'timing out' | 'failing' | 'dropping calls' | 'losing results';
+
+interface Seen {
+  reason: string;
+  at: number;
+  loggedAt: number;
+}
+
+export class Troubles {
+  private readonly title: string;
+  private readonly kit: ThreadKit;
+  private readonly seen = new Map<Trouble, Seen>();
+
+  constructor(title: string, kit: ThreadKit) {
+    this.title = title;
+    this.kit = kit;
+  }
+
+  note(trouble: Trouble, reason: string): void {
+    const at = this.kit.now();
+    const seen = this.seen.get(trouble) ?? { reason, at, loggedAt: Number.NEGATIVE_INFINITY };
+    this.seen.set(trouble, Object.assign(seen, { reason, at }));
+    if (at - seen.loggedAt < minuteMs) return;
+    seen.loggedAt = at;
+    this.kit.warn({ function: this.title, reason }, `function is ${trouble}`);
+  }
+
+  *states(): Generator<LiveState> {
+    const now = this.kit.now();
+    for (const [state, { reason, at }] of this.seen) {
+      if (now - at >= minuteMs) continue;
+      const dated = `${Math.round((now - at) / 1000)} s ago, ${reason}`;
+      yield { kind: 'function', subject: `function ${this.title}`, state, degraded: true, reason: dated };
+    }
+  }
+}

@@ -1,0 +1,132 @@
+// Lets data threads take turns at places that they share. A thread that frees a place would always be the first to take it
+// again, so that the requests of other threads starve. Each thread therefore publishes since when its oldest request has
+// waited, and steps back for a moment if another one's is older.
+
+import type { ThreadKit } from '#proxy/pipeline/data-thread.ts';
+
+/** How long a thread steps back. The older request may be waiting for something else. */
+const stepBackMs = 3;
+/** In case a thread crashed between freeing a place and ringing. */
+const longestSleepMs = 1000;
+
+/** Wakes the threads that wait for a shared place of any function. */
+export class Bell {
+  private readonly words: Int32Array;
+  private readonly listeners = new Set<() => void>();
+  private isAsleep = false;
+
+  constructor({ shared }: ThreadKit) {
+    this.words = shared('function bell', 1);
+  }
+
+  /** Read it before looking for a place, and pass it to await(). */
+  get rings(): number {
+    return Atomics.load(this.words, 0);
+  }
+
+  ring(): void {
+    Atomics.add(this.words, 0, 1);
+    Atomics.notify(this.words, 0);
+  }
+
+  /** Calls `listener` once, when the bell has rung more often than `rings`. */
+  await(rings: number, listener: () => void): void {
+    this.listeners.add(listener);
+    if (this.isAsleep || !(this.words.buffer instanceof SharedArrayBuffer)) return;
+    this.isAsleep = true;
+    const { value } = Atomics.waitAsync(this.words, 0, rings, longestSleepMs);
+    void Promise.resolve(value).then(() => this.wake());
+  }
+
+  private wake(): void {
+    const listeners = [...this.listeners];
+    this.listeners.clear();
+    this.isAsleep = false;
+    for (const listener of listeners) listener();
+  }
+}
+
+/** What waits in this thread. */
+export interface Line {
+  /** Starts what can start. `mayGo` takes the time since when a request waits for a shared place. */
+  advance(mayGo: (since: number) => boolean): void;
+  /** Since when the oldest request waits for a shared place; null if none does. */
+  oldest(): number | null;
+}
+
+export class Turns {
+  /** For each thread: that time in milliseconds, modulo 2^32; 0 = none. */
+  private readonly words: Int32Array;
+  private readonly kit: ThreadKit;
+  private readonly bell: Bell;
+  private readonly line: Line;
+  private isDue = false;
+  private hasSteppedBack = false;
+
+  constructor(key: string, { kit, bell }: { readonly kit: ThreadKit; readonly bell: Bell }, line: Line) {
+    this.words = kit.shared(key, kit.count);
+    this.kit = kit;
+    this.bell = bell;
+    this.line = line;
+    Atomics.store(this.words, kit.index, 0);
+  }
+
+  /** Whether a request of another thread waits. */
+  get isContended(): boolean {
+    return this.someOther(() => true);
+  }
+
+  /** Advances the line after the current event, so that callers are never re-entered. */
+  readonly advanceSoon = (): void => {
+    if (this.isDue) return;
+    this.isDue = true;
+    queueMicrotask(() => {
+      this.isDue = false;
+      this.advance((since) => this.isOldest(since));
+    });
+  };
+
+  /** This thread has freed a shared place. */
+  freed(): void {
+    if (this.isContended) this.bell.ring();
+    if (this.line.oldest() !== null) this.advanceSoon();
+  }
+
+  private advance(mayGo: (since: number) => boolean): void {
+    const { words, kit, bell, line } = this;
+    // Published before the attempt, so that a thread which frees a place after it knows that it must ring.
+    const before = Atomics.exchange(words, kit.index, stampOf(line.oldest()));
+    const { rings } = bell;
+    line.advance(mayGo);
+    const stamp = stampOf(line.oldest());
+    const during = Atomics.exchange(words, kit.index, stamp);
+    // Now it may be the turn of another thread.
+    if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) bell.ring();
+    if (stamp !== 0) bell.await(rings, this.advanceSoon);
+  }
+
+  private isOldest(since: number): boolean {
+    const own = stampOf(since);
+    if (!this.someOther((stamp) => ((own - stamp) | 0) > 0)) return true;
+    if (!this.hasSteppedBack) {
+      this.hasSteppedBack = true;
+      this.kit.timer(stepBackMs, () => {
+        this.hasSteppedBack = false;
+        this.advance(() => true);
+      });
+    }
+    return false;
+  }
+
+  private someOther(test: (stamp: number) => boolean): boolean {
+    for (let thread = 0; thread < this.words.length; thread++) {
+      const stamp = Atomics.load(this.words, thread);
+      if (stamp !== 0 && thread !== this.kit.index && test(stamp)) return true;
+    }
+    return false;
+  }
+}
+
+function stampOf(since: number | null): number {
+  return since === null ? 0 : since | 0 || 1;
+}

@@ -1,0 +1,86 @@
+// The requests of one function that wait for an instance in this data thread. Their number is bounded for the whole proxy.
+// Each revision serves its requests in order of arrival.
+
+import type { FunctionState } from './function-state.ts';
+import { Places } from './places.ts';
+import type { Permit, Revision } from './revision.ts';
+import { Turns, type Line } from './turns.ts';
+
+export interface Waiter {
+  readonly waitsSince: number;
+  /** It is no longer in the room. */
+  proceed(permit: Permit): void;
+  /** The settings that it waits under were replaced. */
+  reconsider(): void;
+}
+
+export class WaitingRoom implements Line {
+  readonly turns: Turns;
+  readonly places: Places;
+  /** Those that have waiters. */
+  private readonly revisions = new Set<Revision>();
+
+  constructor({ title, functions }: FunctionState) {
+    this.places = new Places(`function ${title} waiting`, functions.kit);
+    this.turns = new Turns(`function ${title} turns`, functions, this);
+  }
+
+  get isEmpty(): boolean {
+    return this.revisions.size === 0;
+  }
+
+  /** False if the room is full. */
+  enter(waiter: Waiter, revision: Revision, limit: number): boolean {
+    const hasPlace = this.places.take(limit);
+    if (hasPlace) {
+      revision.waiters.add(waiter);
+      revision.usage.addWaiting(1);
+      this.revisions.add(revision);
+      this.turns.advanceSoon();
+    }
+    revision.usage.missed();
+    return hasPlace;
+  }
+
+  leave(waiter: Waiter, revision: Revision): void {
+    if (this.remove(waiter, revision) && revision.concurrency > 0) this.turns.advanceSoon();
+  }
+
+  advance(mayGo: (since: number) => boolean): void {
+    const open = new Set(this.revisions);
+    for (let next = firstOf(open); next !== null; next = firstOf(open)) {
+      const { revision, waiter } = next;
+      const permit = revision.concurrency === 0 || mayGo(waiter.waitsSince) ? revision.take() : null;
+      if (permit === null) {
+        open.delete(revision);
+        continue;
+      }
+      this.remove(waiter, revision);
+      waiter.proceed(permit);
+    }
+  }
+
+  oldest(): number | null {
+    if (this.isEmpty) return null;
+    const limited = [...this.revisions].filter(({ concurrency, servers }) => concurrency > 0 && servers.length > 0);
+    return firstOf(limited)?.waiter.waitsSince ?? null;
+  }
+
+  private remove(waiter: Waiter, revision: Revision): boolean {
+    if (!revision.waiters.delete(waiter)) return false;
+    if (revision.waiters.size === 0) this.revisions.delete(revision);
+    revision.usage.addWaiting(-1);
+    this.places.release();
+    return true;
+  }
+}
+
+function firstOf(revisions: Iterable<Revision>): { readonly revision: Revision; readonly waiter: Waiter } | null {
+  let first = null;
+  for (const revision of revisions) {
+    const [waiter] = revision.waiters;
+    if (waiter !== undefined && (first === null || waiter.waitsSince < first.waiter.waitsSince))
+      first = { revision, waiter };
+  }
+  return first;
+}

@@ -1,0 +1,45 @@
+// The data thread as filters see it, for state that is not bound to one build of one filter: what several filters share,
+// what outlives an update, and what is exchanged with the fleet.
+
+import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
+import type { Warn } from './rare-warning.ts';
+
+export interface ThreadKit {
+  /** From 0. A thread that replaces a crashed one has its index. */
+  readonly index: number;
+  /** Number of data threads in this proxy. */
+  readonly count: number;
+  /** As FilterScope has them. */
+  readonly now: () => number;
+  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly shared: (key: string, slots: number) => Int32Array;
+  readonly warn: Warn;
+  /** Replaces this thread's part of a fleet topic. An empty part withdraws it. */
+  readonly report: (topic: TopicName, values: FleetValues) => void;
+}
+
+export class DataThread {
+  readonly kit: ThreadKit;
+  private readonly made = new Map<string, unknown>();
+  private readonly listeners = new Map<TopicName, (values: FleetValues) => void>();
+
+  constructor(kit: ThreadKit) {
+    this.kit = kit;
+  }
+
+  /** The one object of that key in this thread. It lives as long as the thread. */
+  once<T>(key: string, create: (thread: DataThread) => T): T {
+    if (!this.made.has(key)) this.made.set(key, create(this));
+    // A key belongs to one module, which always creates the same type.
+    return this.made.get(key) as T;
+  }
+
+  /** For a topic that is marked `forThreads`: gets what other threads and proxies have reported. */
+  listens(topic: TopicName, listener: (values: FleetValues) => void): void {
+    this.listeners.set(topic, listener);
+  }
+
+  hear(topic: TopicName, values: FleetValues): void {
+    this.listeners.get(topic)?.(values);
+  }
+}
