@@ -38,6 +38,13 @@ describe('what npm start prints', () => {
     ]);
   });
 
+  it('has one line for a function', () => {
+    const pipeline = 'pipeline/FunctionSpec/default/hello';
+    const headers = [{ key: 'X-FaaS-Func-Name', values: ['hello'], regexp: '' }];
+    const lines = routeLines(units([], [path({ pathPrefix: '/hi', pipeline }), path({ headers, pipeline })]), [0]);
+    expect(lines.slice(1)).toEqual(['  * /hi… → function default/hello']);
+  });
+
   it('proposes three requests that get an answer, the last to the last proxy', () => {
     const paths = [
       path({ path: '/post', methods: ['POST'], pipeline: 'pipeline/a' }),

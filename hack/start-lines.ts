@@ -1,5 +1,6 @@
 // What `npm start` prints about compiled units: a line per route, and requests to try.
 
+import { nameHeader } from '#operator/compile/functions/functions.ts';
 import { hostText } from '#operator/compile/host-matches.ts';
 import type { AnyUnit, HostMatch, PathContent, RuleContent } from '#proxy/contract/units.ts';
 
@@ -55,7 +56,8 @@ function describe({ host, path }: Route): string {
   const where = `${host === undefined ? '*' : hostText(host)} ${pathText(path)}`;
   const methods = path.methods.length === 0 ? '' : ` ${path.methods.join(',')}`;
   const conditions = path.headers.length + path.queries.length > 0 ? ' (with conditions)' : '';
-  return `${where}${methods}${conditions} → ${path.pipeline ?? '503, its pipeline is not usable'}`;
+  const served = path.pipeline?.replace(/^pipeline\/FunctionSpec\//, 'function ');
+  return `${where}${methods}${conditions} → ${served ?? '503, its pipeline is not usable'}`;
 }
 
 function routesOf(units: readonly AnyUnit[]): Route[] {
@@ -74,7 +76,9 @@ function routesOf(units: readonly AnyUnit[]): Route[] {
 
 function routesOfRule(rule: RuleContent, where: Pick<Route, 'port' | 'scheme'>): Route[] {
   const hosts: readonly (HostMatch | undefined)[] = rule.hosts.length === 0 ? [undefined] : rule.hosts;
-  return hosts.flatMap((host) => rule.paths.map((path) => ({ ...where, host, path })));
+  // Every function can also be selected by a header, which would double its lines.
+  const paths = rule.paths.filter(({ headers }) => headers[0]?.key !== nameHeader);
+  return hosts.flatMap((host) => paths.map((path) => ({ ...where, host, path })));
 }
 
 function pathText({ path, pathPrefix, pathRegexp }: PathContent): string {

@@ -176,7 +176,7 @@ function welcome(operator: Operator, children: readonly Child[], files: string):
   return [
     '',
     `serving ${files === '' ? '.' : files}; edits there take effect at once:`,
-    ...(routes.length === 0 ? ['nothing yet: no HTTPServer or Ingress there has a usable path'] : routes).map(
+    ...(routes.length === 0 ? ['nothing yet: no HTTPServer, Ingress or function there has a usable path'] : routes).map(
       (line) => `  ${line}`,
     ),
     '',

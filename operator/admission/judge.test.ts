@@ -3,6 +3,7 @@ import { mostRules } from '#operator/resources/http-server.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
+import { functionsOfFiles } from '#operator/compile/functions/options.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { objectsFromYaml, rawObject } from '#test/support/objects.ts';
 import { judge, type JudgeKit } from './judge.ts';
@@ -291,4 +292,38 @@ it('hosts of other namespaces are told, to whom names may be told', () => {
     ],
   });
   expect(ask({ object }, { ...kit, tellsNames: false })).toEqual({ errors: [], warnings: [] });
+});
+
+describe('a function', () => {
+  const inline = (code: string, more: Spec = {}): Spec =>
+    objectOf('FunctionSpec', { runtime: 'inline', source: { inline: code }, ...more });
+  const good = 'export default () => new Response()';
+
+  it('with a syntax error is denied with line and column, also as an update', () => {
+    const object = inline('export default () => {\n  return 1 +;\n}');
+    const cause = {
+      field: 'spec.source.inline',
+      reason: 'InvalidSource',
+      message: 'FunctionSpec team/web: line 2, column 13: Unexpected token',
+    };
+    expect(ask({ object }).errors).toEqual([cause]);
+    expect(ask({ object, oldObject: inline(good) }).errors).toEqual([cause]);
+  });
+
+  it('is admitted before its Secret and its Pipeline exist', () => {
+    const env = [{ name: 'A', valueFrom: { secretKeyRef: { name: 'later', key: 'a' } } }];
+    const { errors, warnings } = ask({ object: inline(good, { env, route: { pipelineRef: { name: 'auth' } } }) });
+    expect(errors).toEqual([]);
+    expect(warnings).toEqual([expect.stringContaining('Pipeline team/auth does not exist yet')]);
+  });
+
+  it('is admitted with a warning where functions are not enabled yet', () => {
+    const functions = { ...functionsOfFiles, namespaces: [] };
+    const verdict = ask({ object: inline(good) }, { ...kitOf(known), compiler: { portMode: 'files', functions } });
+    expect(verdict).toEqual({ errors: [], warnings: [expect.stringContaining('`functions.namespaces`')] });
+  });
+
+  it('of another class is not judged', () => {
+    expect(ask({ object: inline('(', { className: 'other' }) })).toEqual({ errors: [], warnings: [] });
+  });
 });

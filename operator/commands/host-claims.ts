@@ -47,6 +47,10 @@ function listenersByOrigin(units: Judgement['units']): Map<string, Set<string>> 
 }
 
 function hostsOf({ kind, spec }: RawObject): string[] {
+  if (kind === 'FunctionSpec') {
+    const hosts = mappings([spec['route']]).flatMap((route) => route['hosts']);
+    return hosts.filter((host) => typeof host === 'string').map(hostName);
+  }
   if (kind !== 'HTTPServer' && kind !== 'Ingress') return [];
   return mappings(spec['rules'])
     .flatMap((rule) => [rule['host'], ...mappings(rule['hosts']).map(({ value }) => value)])

@@ -3,7 +3,7 @@
 
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
-import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
+import { classNameOf, defaultClassName, hasClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
 import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
 import { hasNginxClass } from '#operator/resources/nginx-class.ts';
@@ -50,7 +50,7 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
   return (object) => {
     if (hasNginxClass(object, ingress.nginx)) return null;
     if (object.kind === 'Ingress') return ofIngress(object);
-    if (object.kind !== 'HTTPServer') return null;
+    if (!hasClass(object.kind)) return null;
     const className = classNameOf(object.spec);
     return className === served
       ? null

@@ -13,7 +13,7 @@ import type { Input } from './read-input.ts';
 
 export interface ObjectRow extends ObjectKey {
   readonly conditions: readonly ConditionRow[];
-  /** An Ingress's published addresses. */
+  /** The published addresses of an Ingress, or the URL of a function. */
   readonly addresses: readonly string[];
   /** Errors and warnings that the conditions do not name. */
   readonly findings: readonly Pick<PlacedFinding, 'severity' | 'code' | 'path' | 'message'>[];
@@ -52,10 +52,10 @@ function reasons({ objects, compiler }: Input): ReadonlyMap<string, string> {
 }
 
 export function rowsOfOperator({ statuses }: OperatorPages): ObjectRow[] {
-  return statuses.map(({ object, conditions, diagnostics }) => ({
+  return statuses.map(({ object, conditions, diagnostics, fields }) => ({
     ...object,
     conditions,
-    addresses: [],
+    addresses: urlIn(fields),
     findings: diagnostics.map((found) => ({ ...found }) as ObjectRow['findings'][number]),
     outdated: false,
     notOurs: null,
@@ -82,8 +82,13 @@ export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[
     const conditions = notOurs === null ? conditionsOf(observed, input.className) : [];
     const outdated =
       notOurs === null && !conditions.some(({ observedGeneration }) => observedGeneration === generation);
-    return [{ kind, namespace, name, conditions, addresses: [], findings, outdated, notOurs }];
+    return [{ kind, namespace, name, conditions, addresses: urlIn(observed.status), findings, outdated, notOurs }];
   });
+}
+
+function urlIn(status: Readonly<Record<string, unknown>> | null | undefined): string[] {
+  const url = status?.['url'];
+  return typeof url === 'string' ? [url] : [];
 }
 
 const ownStatus = z.object({

@@ -11,6 +11,7 @@ import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
+import { functionLabel } from '#operator/resources/function-revision.ts';
 import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
@@ -40,17 +41,25 @@ interface Reach {
   /** Empty: all. */
   readonly namespace: readonly string[];
   readonly configMaps: boolean;
+  readonly functionNamespaces?: readonly string[];
   readonly nginx?: NginxOptions | undefined;
 }
 
 /** `named`: the namespaces that the user typed, which must exist. */
 export async function readCluster(
   client: ApiClient,
-  { namespace: namespaces, configMaps, nginx }: Reach,
+  { namespace: namespaces, configMaps, nginx, functionNamespaces = [] }: Reach,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
   const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
-  const read = await Promise.all(listed.map((kind) => readKind(client, kind, namespaces)));
+  // Other namespaces only have the revisions of StatefulSets and DaemonSets.
+  const withFunctions = functionNamespaces.filter((name) => namespaces.length === 0 || namespaces.includes(name));
+  const read = await Promise.all(
+    listed.flatMap((kind) => {
+      if (kind.feature !== 'functions') return [readKind(client, kind, namespaces)];
+      return withFunctions.length === 0 ? [] : [readRevisions(client, kind, withFunctions)];
+    }),
+  );
   const leaving = namespaces.length === 0 ? await terminatingNamespaces(client) : new Set();
   // The operator no longer serves these.
   const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => !leaving.has(raw.namespace)));
@@ -122,6 +131,15 @@ async function readKind(
     const remedy = trouble.kind === 'forbidden' ? '; get permission to list them, or set --namespace' : '';
     throw new Error(`${what} cannot be read: ${trouble.message}${remedy}`, { cause: error });
   }
+}
+
+async function readRevisions(
+  client: ApiClient,
+  kind: ResourceKind,
+  namespaces: readonly string[],
+): ReturnType<typeof readKind> {
+  const read = await readKind(client, kind, namespaces);
+  return { ...read, kept: read.kept.filter(({ raw }) => raw.labels[functionLabel] !== undefined) };
 }
 
 /** `keys`: `kind/namespace/name`. */

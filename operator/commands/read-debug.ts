@@ -43,6 +43,7 @@ export type ConditionRow = z.infer<typeof conditionRow>;
 const statusRow = z.object({
   object: z.object({ kind: z.string(), namespace: z.string(), name: z.string() }),
   conditions: z.array(conditionRow),
+  fields: z.record(z.string(), z.unknown()).nullish(),
   diagnostics: z.array(z.object({ severity: z.string(), code: z.string(), path: z.string(), message: z.string() })),
 });
 

@@ -69,9 +69,11 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   return unread > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
 }
 
-/** An unreferenced object is not an error. */
+/** States that are no errors: an unreferenced object, and a function that is idle or stopped. */
+const intended: ReadonlySet<string> = new Set(['Unused', 'ScaledToZero', 'Stopped']);
+
 function isWrong({ conditions, outdated }: ObjectRow): boolean {
-  return outdated || conditions.some(({ status, reason }) => status !== 'True' && reason !== 'Unused');
+  return outdated || conditions.some(({ status, reason }) => status !== 'True' && !intended.has(reason));
 }
 
 function isBehind({ state, rejected }: ProxyRow): boolean {
@@ -162,7 +164,9 @@ function proxyCells({ proxy, identity, build, operator, version, state, requests
 /** Conditions that are not as they should be, and findings that they do not name. */
 function furtherLines({ kind, namespace, name, conditions, findings, outdated, notOurs }: ObjectRow): string[] {
   const title = `${kind} ${namespace}/${name}`;
-  const told = conditions.filter(({ message }) => message !== '').map(({ type, message }) => `${type}: ${message}`);
+  // `Ready` of a function repeats the message of the condition that it summarises.
+  const first = conditions.filter(({ message }, at) => conditions.findIndex((one) => one.message === message) === at);
+  const told = first.filter(({ message }) => message !== '').map(({ type, message }) => `${type}: ${message}`);
   const more = findings
     .filter(({ code }) => code !== 'AnnotationsWork' && code !== 'AnnotationWithoutMeaning')
     .map(

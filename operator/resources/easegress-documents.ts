@@ -25,7 +25,7 @@ const replaced: Readonly<Record<string, string>> = {
   GRPCServer: 'use an HTTPServer, which also serves gRPC, and a `Proxy` with `h2c://` servers',
   GatewayController: 'write its routes as HTTPServers or Ingresses',
   FaaSController:
-    'create the functions in Knative, and reach them with a `Proxy` whose server is the ingress of Knative',
+    'write each of its functions as a FunctionSpec with `runtime: knative` or `container`, which needs no controller and is also selected by `X-FaaS-Func-Name`',
   MeshController: 'route between services with HTTPServers and Pipelines',
   MQTTProxy: 'keep the MQTT broker reachable without this gateway',
   WAFController: 'keep a web application firewall in front of this gateway',
@@ -51,6 +51,12 @@ export function easegressKind(kind: string): Counterpart | null {
       : undefined;
   if (instead !== undefined) {
     return { code: 'UnknownKind', message: `Easegress's \`${kind}\` is not supported; ${instead}` };
+  }
+  if (kind === 'Function') {
+    return {
+      code: 'UnknownKind',
+      message: '`Function` is the filter that calls a function; did you mean `FunctionSpec`?',
+    };
   }
   if (!filterSchemas.has(kind)) return null;
   const message = `\`${kind}\` is a kind of filter, not of object; put it into \`filters\` of a Pipeline`;

@@ -26,7 +26,7 @@ export const functionRevisionKind = {
   singular: 'controllerrevision',
   shortNames: [],
   body: 'whole',
-  optional: 'functions do not run',
+  optional: 'functions have no revisions and do not run',
   feature: 'functions',
   annotations: 'unused',
   description: 'Revisions of functions, which the operator creates. Only read in namespaces that may have functions.',

@@ -3,6 +3,7 @@
 
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { scheduleFault } from './cron-schedule.ts';
+import { withCounterpart } from './easegress-function.ts';
 import { isError, type FieldPath, type Finding } from './finding.ts';
 import { codeFault } from './function-code.ts';
 import { functionSpecSchema, routeSchema, type FunctionFields, type FunctionSpec } from './function-spec.ts';
@@ -13,7 +14,8 @@ import type { Reading } from './read-pipeline.ts';
 type Stated = Readonly<Record<string, unknown>>;
 
 export function readFunction(raw: Stated, name: string): Reading<FunctionSpec> {
-  const { value, cleaned, findings } = readFields(functionSpecSchema, raw, { at: ['spec'] });
+  const { value, cleaned, findings: found } = readFields(functionSpecSchema, raw, { at: ['spec'] });
+  const findings = found.map(withCounterpart);
   // The input is a mapping, and so is what is left of it.
   const stated = cleaned as Stated;
   if (value === null) return { value: closedFunction(stated), findings };

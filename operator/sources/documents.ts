@@ -14,6 +14,7 @@ import { metaOf } from '#proxy/primitives/shape.ts';
 import { ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
 import { translatedFields } from '#operator/resources/easegress-fields.ts';
+import { easegressFunctionHint } from '#operator/resources/easegress-function.ts';
 import { httpServerOf } from '#operator/resources/grpc-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -50,7 +51,8 @@ export function readDocument(value: unknown, location: string): DocumentReading 
         'the document configures an Easegress server; it is ignored, and `easegress help run` lists the settings here';
       return refuse('ForeignKind', message);
     }
-    return refuse('NotAnObject', 'the document has no `kind`; add one, such as `kind: HTTPServer`');
+    const hint = easegressFunctionHint(value);
+    return refuse('NotAnObject', hint ?? 'the document has no `kind`; add one, such as `kind: HTTPServer`');
   }
   const items = itemsOf(kind, value);
   if (items !== null) {

@@ -155,6 +155,9 @@ describe('a folder of manifests', () => {
 describe('what is of Easegress and no object here', () => {
   it.each([
     ['kind: StatusSyncController\nname: a', 'ForeignKind', '`easegress status` shows the status of objects without it'],
+    ['kind: FaaSController\nname: a', 'UnknownKind', 'write each of its functions as a FunctionSpec'],
+    ['name: a\nimage: a\nminReplica: 1', 'NotAnObject', '`minReplica` as `scale.min`'],
+    ['kind: Function\nname: a', 'UnknownKind', 'did you mean `FunctionSpec`?'],
     ['kind: AutoCertManager\nname: a', 'UnknownKind', 'name their Secrets in `certificateRefs`'],
     ['kind: EurekaServiceRegistry\nname: a', 'UnknownKind', 'list the servers in the pools that name it'],
     ['apiVersion: easegress.megaease.com/v1\nkind: FilterSpec', 'UnknownKind', 'write it as a Filter'],

@@ -30,7 +30,7 @@ import { functionTargetCell } from './target.ts';
 type FunctionObject = TypedObject<'FunctionSpec'>;
 
 /** Selects a function by name, as in Easegress. */
-const nameHeader = 'X-FaaS-Func-Name';
+export const nameHeader = 'X-FaaS-Func-Name';
 
 /** Key: the FunctionSpec's object key. */
 export const functionCell: CellKind<Output> = {
