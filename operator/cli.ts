@@ -176,7 +176,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const control = await startControl({
     source: await folderSource(files, compiling),
     compiling,
-    functions: functionsOfFolder(gatewayOf(ingress, '127.0.0.1', settings.portOffset), log),
+    functions: functionsOfFolder({ gateway: gatewayOf(ingress, '127.0.0.1', settings.portOffset), compiling, log }),
     log,
     print,
   });

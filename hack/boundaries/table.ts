@@ -234,9 +234,9 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Revisions, workloads, scaling, cron triggers and status of functions.
   'operator/functions': {
     rooms: [
+      'operator/compile',
       'operator/kubernetes',
       'operator/resources',
-      'operator/settings/functions.ts',
       'operator/sources/object-event.ts',
       'operator/status',
       'operator/status/writing/write-queue.ts',

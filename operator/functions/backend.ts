@@ -24,6 +24,8 @@ export interface Backend extends AsyncDisposable {
   reconcile(key: string): void;
   /** For functions with an image. Null until the workloads have been listed. */
   instances(known: KnownFunction, revision: Revision): Instances | null;
+  /** The revisions and traffic that Knative reports, as fields of the status. */
+  mirrored(known: KnownFunction): Readonly<Record<string, unknown>>;
   /** Why the function's objects cannot be created. */
   refusal(known: KnownFunction): Problem | null;
 }

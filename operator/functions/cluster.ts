@@ -16,7 +16,7 @@ import { Scaling } from './scaling.ts';
 import type { KnownFunction, Revision } from './table.ts';
 import { WorkloadWatch } from './workload-watch.ts';
 import { containerWorkloads, instancesOf, knativeWorkloads } from './workloads.ts';
-import { ownerLabel, revisionWrite, workloadWrites, type Owner, type Write } from './writes.ts';
+import { hashOf, ownerLabel, revisionWrite, workloadWrites, type Owner, type Write } from './writes.ts';
 
 export interface ClusterKit {
   readonly client: ApiClient;
@@ -80,11 +80,21 @@ export class ClusterBackend implements Backend {
     if (this.kit.leadership.leading) this.queue.mark(key);
   }
 
-  instances({ key, namespace, spec }: KnownFunction, revision: Revision): Instances | null {
+  instances(known: KnownFunction, revision: Revision): Instances | null {
+    const { key, namespace, spec } = known;
     if (spec === null || this.watch.stateOf(namespace, spec.runtime) === 'listing') return null;
     const uid = this.kit.uidOf(key);
     const present = this.watch.of(key).filter(({ kind, owner }) => kind === 'Pod' || owner === uid);
-    return instancesOf(spec, revision, present);
+    const found = instancesOf(spec, revision, present);
+    // What Knative says of the Service is outdated until the Service has the present spec.
+    const wanted = spec.runtime === 'knative' ? (knativeWorkloads({ known, spec }) ?? []) : [];
+    const isBehind = wanted.some((manifest) => !present.some(({ hash }) => hash === hashOf(manifest)));
+    return isBehind ? { ...found, isUp: false, problem: null } : found;
+  }
+
+  mirrored({ key }: KnownFunction): Readonly<Record<string, unknown>> {
+    const uid = this.kit.uidOf(key);
+    return this.watch.of(key).find(({ kind, owner }) => kind === 'KnativeService' && owner === uid)?.mirrored ?? {};
   }
 
   refusal({ key, namespace, spec }: KnownFunction): Problem | null {
@@ -123,7 +133,16 @@ export class ClusterBackend implements Backend {
 
   private writesOf(known: KnownFunction, owner: Owner): Write[] {
     const { key, namespace, spec, revisions } = known;
-    if (spec === null || spec.refused) return [];
+    if (spec === null || spec.refused) {
+      // Nothing changes, except that Pods lose what functions may no longer have.
+      this.scaling.plan(key, []);
+      const banned = new Set(revisions.filter(({ template }) => template === null).map(({ name }) => name));
+      return workloadWrites(
+        [],
+        this.watch.of(key).filter((each) => each.owner !== '' && banned.has(each.revision)),
+        owner,
+      );
+    }
     const inherited = revisions.filter(({ raw }) => raw.labels[ownerLabel] !== owner.uid);
     const steps: readonly RevisionStep[] =
       inherited.length > 0

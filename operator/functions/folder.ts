@@ -30,6 +30,7 @@ export function folderBackend(store: Store, { table, isUp }: BackendKit): Backen
       due.add(key);
     },
     instances: () => ({ isUp: false, counts: null, problem: null, awaits: 'Images only run in a cluster.' }),
+    mirrored: () => ({}),
     refusal: () => null,
     [Symbol.asyncDispose]() {
       ended = true;

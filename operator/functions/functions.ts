@@ -92,13 +92,9 @@ export class Functions implements KindStatus, AsyncDisposable {
     const input = { ...all, units, previous: this.previousOf(known, all.previous) };
     const instances = this.instancesOf(known, all);
     const urls = spec === null ? [] : urlsOf({ ...known, spec }, this.kit.gateway, this.kit.published());
-    const { conditions, fields } = functionStatus({
-      known,
-      input,
-      instances,
-      urls,
-      refusal: this.backend.refusal(known),
-    });
+    const refusal = this.backend.refusal(known);
+    const mirrored = spec?.runtime === 'knative' ? this.backend.mirrored(known) : null;
+    const { conditions, fields } = functionStatus({ known, input, instances, urls, refusal, mirrored });
     const names = [...units.keys()];
     const proxies = all.acks.sessions.filter(({ holds }) => names.some((name) => holds(name))).length;
     this.findings.set(key, { known, conditions, instances, proxies });
@@ -125,12 +121,12 @@ export class Functions implements KindStatus, AsyncDisposable {
   }
 
   /** A revision that becomes ready changes the route within one generation, so earlier acks no longer count. */
-  private previousOf({ key, revisions }: KnownFunction, stored: readonly Condition[]): readonly Condition[] {
+  private previousOf({ key, spec, revisions }: KnownFunction, stored: readonly Condition[]): readonly Condition[] {
     const latest = latestReady(revisions)?.name;
     const last = this.findings.get(key);
     return [
       ...(last !== undefined && latestReady(last.known.revisions)?.name === latest ? last.conditions : []),
-      ...(this.kit.stored(key)?.['latestReadyRevision'] === latest ? stored : []),
+      ...(spec?.runtime === 'knative' || this.kit.stored(key)?.['latestReadyRevision'] === latest ? stored : []),
     ];
   }
 

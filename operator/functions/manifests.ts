@@ -116,9 +116,16 @@ export function knativeServiceOf(running: Running): Manifest {
   const isLocal = /^svc(\.|$)/.test(spec.knative.hostSuffix);
   const labels = { ...labelsOf(running), ...(isLocal ? { 'networking.knative.dev/visibility': 'cluster-local' } : {}) };
   const metadata = { annotations: scaleAnnotationsOf(spec) };
+  const stated: FunctionSpec['traffic'] = spec.traffic.length === 0 ? [{ latest: true, percent: 100 }] : spec.traffic;
+  const traffic = stated.map(({ revision, latest, percent, tag }) => ({
+    revisionName: revision,
+    latestRevision: latest,
+    percent,
+    tag,
+  }));
   const { ingressClass } = spec.knative;
   const annotations = ingressClass === '' ? {} : { [ingressClassAnnotation]: ingressClass };
-  return { kind: 'KnativeService', name, labels, annotations, spec: { template: { metadata, spec: pod } } };
+  return { kind: 'KnativeService', name, labels, annotations, spec: { template: { metadata, spec: pod }, traffic } };
 }
 
 /** `knative.annotations` can replace all of them, except those that stop a function. */

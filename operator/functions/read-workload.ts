@@ -6,6 +6,7 @@ import { functionLabel } from '#operator/resources/function-revision.ts';
 import { functionKind } from '#operator/resources/function-spec.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Problem } from './backend.ts';
+import { mostShares } from './revisions.ts';
 
 export const revisionLabel = `${ownGroup}/revision`;
 /** Hash of what the operator wrote, because the API server adds defaults to it. */
@@ -46,6 +47,8 @@ export interface Workload extends Health {
   readonly terminating: boolean;
   /** `spec.replicas` of a Deployment. */
   readonly scale: number;
+  /** What a Knative Service says about its revisions, as fields of a function's status. */
+  readonly mirrored?: Mapping;
 }
 
 interface Health {
@@ -79,7 +82,24 @@ export function readWorkload(kind: WorkloadKind, object: ApiObject): Workload {
     ready: 0,
     problem: null,
     awaits: '',
+    ...(kind === 'KnativeService' ? { mirrored: mirroredOf(mappingOf(object['status'])) } : {}),
     ...healthOf(kind, mappingOf(object['status']), metadata['generation']),
+  };
+}
+
+function mirroredOf(status: Mapping): Mapping {
+  const traffic = listOf(status['traffic'])
+    .slice(0, mostShares)
+    .map(({ revisionName, latestRevision, percent, tag }) => ({
+      revision: textOf(revisionName),
+      latest: latestRevision === true,
+      percent: numberOf(percent),
+      ...(textOf(tag) === '' ? {} : { tag }),
+    }));
+  const [created, ready] = [textOf(status['latestCreatedRevisionName']), textOf(status['latestReadyRevisionName'])];
+  return {
+    ...(created === '' ? {} : { latestCreatedRevision: created }),
+    ...(ready === '' ? {} : { latestReadyRevision: ready, traffic }),
   };
 }
 

@@ -2,6 +2,7 @@
 // steps.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import { sharesOf } from '#operator/compile/functions/revisions.ts';
 import { functionLabel, revisionName } from '#operator/resources/function-revision.ts';
 import type { FunctionSpec } from '#operator/resources/function-spec.ts';
 import type { FunctionTemplate } from '#operator/resources/function-template.ts';
@@ -23,6 +24,9 @@ export interface TrafficShare {
   readonly percent: number;
   readonly tag?: string;
 }
+
+/** As many as the CRD allows in `status.traffic`. */
+export const mostShares = 16;
 
 /** `isUp`: whether an instance of the revision is ready now. */
 export function revisionSteps(known: KnownFunction, isUp: (revision: Revision) => boolean): RevisionStep[] {
@@ -54,20 +58,21 @@ export function latestReady(revisions: readonly Revision[]): Revision | undefine
   return revisions.find(({ ready }) => ready);
 }
 
-/** `traffic` with `latest` resolved. Entries without a ready revision are left out. */
+/** `traffic` as compile applies it. */
 export function trafficOf({ traffic }: FunctionSpec, revisions: readonly Revision[]): TrafficShare[] {
-  const latest = latestReady(revisions);
   const stated: FunctionSpec['traffic'] = traffic.length === 0 ? [{ latest: true, percent: 100 }] : traffic;
-  return stated.flatMap(({ revision: name, percent, tag }) => {
-    const named = revisions.find((each) => each.name === name);
-    const revision = named ?? latest;
-    if (revision === undefined) return [];
-    return { revision: revision.name, latest: named === undefined, percent, ...(tag === undefined ? {} : { tag }) };
-  });
+  const shares = stated.flatMap((entry) =>
+    sharesOf([entry], revisions.toReversed()).map(({ name, percent, tags: [tag] }) => ({
+      revision: name,
+      latest: name !== entry.revision,
+      percent,
+      ...(tag === undefined ? {} : { tag }),
+    })),
+  );
+  return shares.slice(0, mostShares);
 }
 
 /** Names of the revisions that requests can reach. */
-export function routedRevisions(spec: FunctionSpec, revisions: readonly Revision[]): ReadonlySet<string> {
-  const reachable = trafficOf(spec, revisions).filter(({ percent, tag }) => percent > 0 || tag !== undefined);
-  return new Set(reachable.map(({ revision }) => revision));
+export function routedRevisions({ traffic }: FunctionSpec, revisions: readonly Revision[]): ReadonlySet<string> {
+  return new Set(sharesOf(traffic, revisions.toReversed()).map(({ name }) => name));
 }

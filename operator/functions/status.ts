@@ -27,6 +27,8 @@ export interface FunctionFacts {
   readonly instances: ReadonlyMap<string, Instances>;
   readonly refusal: Problem | null;
   readonly urls: readonly string[];
+  /** Knative has revisions of its own; null for other runtimes. */
+  readonly mirrored: Readonly<Record<string, unknown>> | null;
 }
 
 interface Verdict extends Problem {
@@ -71,12 +73,16 @@ export function functionStatus(facts: FunctionFacts): Required<Described> {
     state: stateOf(spec, ready, latest !== undefined),
     ...(urls.length === 0 ? {} : { url: urls[0], addresses: urls }),
     ...(counted.length === 0 ? {} : { replicas, readyReplicas }),
-    ...(revisions[0] === undefined ? {} : { latestCreatedRevision: revisions[0].name }),
-    ...(latest === undefined || spec === null
-      ? {}
-      : { latestReadyRevision: latest, traffic: trafficOf(spec, revisions) }),
+    ...(facts.mirrored ?? revisionFields(known)),
   };
   return { conditions, fields };
+}
+
+function revisionFields({ spec, revisions }: KnownFunction): Readonly<Record<string, unknown>> {
+  const [newest, latest] = [revisions[0], latestReady(revisions)];
+  if (spec === null || newest === undefined) return {};
+  const serving = latest === undefined ? {} : { latestReadyRevision: latest.name, traffic: trafficOf(spec, revisions) };
+  return { latestCreatedRevision: newest.name, ...serving };
 }
 
 function resourcesOf({ known, instances, refusal }: FunctionFacts, fault: Condition | undefined): Verdict {
@@ -87,21 +93,27 @@ function resourcesOf({ known, instances, refusal }: FunctionFacts, fault: Condit
   if (refusal !== null) return no(refusal.reason, refusal.message);
   const current = currentRevision(known);
   if (current === undefined) return deploying('A new revision is being created.');
+  const about = (name: string, text: string): string => (spec.runtime === 'knative' ? text : `${name}: ${text}`);
   for (const name of [current.name, ...routedRevisions(spec, revisions)]) {
     const problem = instances.get(name)?.problem ?? null;
-    if (problem !== null) return no(problem.reason, `${name}: ${problem.message}`);
+    if (problem !== null) return no(problem.reason, about(name, problem.message));
   }
-  if (current.ready) return yes('ResourcesReady');
-  return spec.state === 'stopped'
-    ? stopped
-    : deploying(`${current.name}: ${instances.get(current.name)?.awaits ?? ''}`);
+  // A change of `traffic` or `scale` is a rollout in Knative, although it is not a new revision here.
+  if (spec.runtime === 'knative' ? instances.get(current.name)?.isUp === true : current.ready)
+    return yes('ResourcesReady');
+  return spec.state === 'stopped' ? stopped : deploying(about(current.name, instances.get(current.name)?.awaits ?? ''));
 }
 
 const missingValues: ReadonlySet<string> = new Set(['ValueNotFound', 'ValueInvalid']);
-const conflicts: ReadonlySet<string> = new Set(['RouteConflict', 'HostNotGranted']);
+const conflicts: ReadonlySet<string> = new Set([
+  'RouteConflict',
+  'HostConflict',
+  'HostNotGranted',
+  'ForeignProtection',
+]);
 
 function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput): Verdict {
-  const conflict = diagnostics.find(({ code, severity }) => severity === 'error' && conflicts.has(code));
+  const conflict = diagnostics.find(({ code }) => conflicts.has(code));
   if (conflict !== undefined) return no('HostConflict', conflict.message);
   const programmed = common.find(({ type }) => type === conditionTypes.programmed);
   if (programmed === undefined || programmed.status === 'Unknown') {

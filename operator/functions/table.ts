@@ -1,16 +1,17 @@
 // The functions that this operator serves, each with its revisions. It follows the changes that compile has just taken, not
 // the store, so that what status says about revisions always matches the units that it waits for.
 
+import type { CompilerOptions } from '#operator/compile/compile.ts';
+import { allowedFunction, functionsOfFiles } from '#operator/compile/functions/options.ts';
+import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
 import { configMapKind } from '#operator/resources/config-map.ts';
 import { podFaults } from '#operator/resources/function-pod-policy.ts';
 import { functionLabel, functionRevisionKind, readyLabel } from '#operator/resources/function-revision.ts';
 import { functionKind, type FunctionSpec } from '#operator/resources/function-spec.ts';
 import type { FunctionTemplate } from '#operator/resources/function-template.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { classNameOf } from '#operator/resources/class-name.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import { templateOf } from '#operator/resources/read-function.ts';
-import type { AllowedFunctions } from '#operator/settings/functions.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 
 export interface Revision {
@@ -36,8 +37,7 @@ export interface KnownFunction {
 }
 
 export interface TableOptions {
-  readonly className: string;
-  readonly allowed: AllowedFunctions;
+  readonly compiling: Pick<CompilerOptions, 'className' | 'functions' | 'tenancy'>;
   readonly objectOf: (key: string) => RawObject | undefined;
 }
 
@@ -99,20 +99,18 @@ export class FunctionTable {
 
   private takeFunction(key: string, raw: RawObject | null): void {
     this.codeSources.delete(key);
-    if (raw === null || classNameOf(raw.spec) !== this.options.className) return void this.entries.delete(key);
+    const { className = defaultClassName, functions = functionsOfFiles, tenancy = 'trusted' } = this.options.compiling;
+    if (raw === null || classNameOf(raw.spec) !== className) return void this.entries.delete(key);
     const { namespace, name } = raw;
-    const { namespaces, runtimes } = this.options.allowed;
-    const { value } = parseObject(raw);
-    const read = value?.kind === 'FunctionSpec' ? value.spec : null;
-    const enabled = namespaces === 'all' || namespaces.includes(namespace);
-    const spec = read !== null && enabled && runtimes.includes(read.runtime) ? read : null;
+    const { value } = allowedFunction(parseObject(raw), functions, tenancy);
+    const spec = value?.kind === 'FunctionSpec' ? value.spec : null;
     const source = spec?.source?.configMapRef?.name;
     if (source !== undefined) this.codeSources.set(key, keyOf({ kind: configMapKind.kind, namespace, name: source }));
     this.entries.set(key, { key, namespace, name, spec, template: this.templateOf(key, spec) });
   }
 
   private templateOf(key: string, spec: FunctionSpec | null): FunctionTemplate | null {
-    if (spec === null || !this.permits(spec)) return null;
+    if (spec === null) return null;
     const raw = this.options.objectOf(this.codeSources.get(key) ?? '');
     const { data, binaryData } = configMapKind.schema.safeParse(raw?.spec).data ?? {};
     const name = spec.source?.configMapRef?.key ?? '';
@@ -148,6 +146,7 @@ export class FunctionTable {
 
   /** Revisions are checked too: a ServiceAccount may have been taken off the list since. */
   private permits(template: FunctionTemplate): boolean {
-    return template.runtime === 'inline' || podFaults(template, this.options.allowed.serviceAccounts).length === 0;
+    const { serviceAccounts } = this.options.compiling.functions ?? functionsOfFiles;
+    return template.runtime === 'inline' || podFaults(template, serviceAccounts).length === 0;
   }
 }

@@ -100,10 +100,14 @@ function deletion(present: Workload): Write {
   return { kind, name, request: { method: 'DELETE', path: pathOf(present), body } };
 }
 
-function labelsOf({ labels, annotations, spec }: Manifest): Readonly<Record<string, string>> {
+function labelsOf(manifest: Manifest): Readonly<Record<string, string>> {
+  return { ...manifest.labels, [hashLabel]: hashOf(manifest) };
+}
+
+export function hashOf({ labels, annotations, spec }: Manifest): string {
   // As it is sent: without undefined fields.
   const sent: unknown = JSON.parse(JSON.stringify({ labels, annotations, spec }));
-  return { ...labels, [hashLabel]: shortDigest(canonicalJson(sent)) };
+  return shortDigest(canonicalJson(sent));
 }
 
 /** Kubernetes deletes the object together with its function. */

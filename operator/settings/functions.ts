@@ -41,7 +41,7 @@ export interface AllowedFunctions {
 }
 
 /** A folder can have inline functions in any namespace. */
-export const folderFunctions: AllowedFunctions = { namespaces: 'all', runtimes: ['inline'], serviceAccounts: [] };
+const folderFunctions: AllowedFunctions = { namespaces: 'all', runtimes: ['inline'], serviceAccounts: [] };
 
 export function functionOptionsOf(settings: FunctionSettings): AllowedFunctions {
   if (!settings.kubernetes) return folderFunctions;

@@ -53,11 +53,13 @@ export async function startControl({
   print,
   signal,
   writing,
-  functions: startFunctions = functionsOfFolder(gatewayOf(compiling?.ingress ?? ingressOfFiles, ''), log),
+  functions: given,
 }: ControlOptions): Promise<Control> {
   await using run = new AsyncDisposableStack();
   const store = createStore();
   const compiler = createCompiler(compiling);
+  const gateway = gatewayOf(compiling?.ingress ?? ingressOfFiles, '');
+  const startFunctions = given ?? functionsOfFolder({ gateway, compiling: compiling ?? {}, log });
   const functions = startFunctions(store, (stale) => reporter.update({ stale }));
   const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored, functions);
   const writer = writing === undefined ? null : run.use(writing.start(statuses, store));

@@ -9,13 +9,12 @@ import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import type { Gateway } from '#operator/functions/addresses.ts';
 import { ClusterBackend } from '#operator/functions/cluster.ts';
 import { folderBackend } from '#operator/functions/folder.ts';
-import { Functions } from '#operator/functions/functions.ts';
+import { Functions, type FunctionsKit } from '#operator/functions/functions.ts';
 import { registerFunctionMetrics, registerScalingMetrics } from '#operator/functions/metrics.ts';
 import { watchReadyProxies } from '#operator/functions/ready-proxies.ts';
 import { soleLeadership } from '#operator/kubernetes/leadership.ts';
 import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import { defaultClassName } from '#operator/resources/class-name.ts';
-import { folderFunctions, functionOptionsOf } from '#operator/settings/functions.ts';
+import { compilerOptionsOf } from '#operator/settings/compiler.ts';
 import { ingressOptionsOf } from '#operator/settings/ingress.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
@@ -43,19 +42,14 @@ export function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Ga
   };
 }
 
-export function functionsOfFolder(
-  gateway: Gateway,
-  log: Log,
-  { className = defaultClassName, workers = (): number | null => null }: Partial<FolderOptions> = {},
-): StartFunctions {
+type FolderKit = Pick<FunctionsKit, 'gateway' | 'compiling' | 'log'> & Partial<Pick<FunctionsKit, 'workers'>>;
+
+export function functionsOfFolder(given: FolderKit): StartFunctions {
   return (store, refresh) =>
     new Functions({
-      className,
-      gateway,
-      workers,
+      workers: () => null,
+      ...given,
       refresh,
-      log,
-      allowed: folderFunctions,
       objectOf: (key) => store.get(key),
       backend: (kit) => folderBackend(store, kit),
       published: () => [],
@@ -66,15 +60,11 @@ export function functionsOfFolder(
     });
 }
 
-interface FolderOptions {
-  readonly className: string;
-  readonly workers: (namespace: string, revision: string) => number | null;
-}
-
 export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writing?: StatusWriting): OpenFunctions {
   const { client, cluster, leadership, metrics, log, run } = kit;
-  const { className, podNamespace, release, functionNamespaces: namespaces, functionRuntimes: runtimes } = settings;
+  const { podNamespace, release, functionNamespaces: namespaces, functionRuntimes: runtimes } = settings;
   const gateway = gatewayOf(ingressOptionsOf(settings), settings.functionGateway);
+  const compiling = compilerOptionsOf(settings);
   const runners = new Map<string, FleetState['values']>();
   const workers = (namespace: string, revision: string): number | null => {
     const reported = runners.get(client === null ? allFunctions : runnerAudience(namespace));
@@ -84,7 +74,7 @@ export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writ
 
   const create: StartFunctions = (store, refresh) => {
     if (client === null || cluster === null)
-      return functionsOfFolder(gateway, log, { className, workers })(store, refresh);
+      return functionsOfFolder({ gateway, compiling, log, workers })(store, refresh);
     const shared = { client, leadership, clock: systemClock, log };
     const scales = namespaces.length > 0 && runtimes.includes('container') && podNamespace !== '';
     const proxies = scales
@@ -94,11 +84,10 @@ export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writ
     const own = { namespaces, runtimes, uidOf, readyProxies: () => proxies?.count() ?? 0, random: () => Math.random() };
     return new Functions({
       ...shared,
-      className,
+      compiling,
       gateway,
       workers,
       refresh,
-      allowed: functionOptionsOf(settings),
       objectOf: (key) => store.get(key),
       backend: (given) => (backend = new ClusterBackend({ ...shared, ...own, ...given })),
       published: () => writing?.addresses.addresses.map((each) => ('ip' in each ? each.ip : each.hostname)) ?? [],
