@@ -886,9 +886,7 @@ spec:
                                 maxLength: 1024
                                 description: Value of the attribute. A trailing `*` matches any rest.
                             description: An event must match one of these. Empty matches all events.
-                            x-kubernetes-list-type: map
-                            x-kubernetes-list-map-keys:
-                              - name
+                            x-kubernetes-list-type: atomic
                         description: Selects the CloudEvents for which an inline function is called.
                         x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true

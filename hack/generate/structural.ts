@@ -81,7 +81,7 @@ function convert(node: Structural, path: string): Structural {
       bounded(node, 'maxItems', path);
       return {
         ...out,
-        ...(path.endsWith('.filters')
+        ...(path.endsWith('.filters') && !path.endsWith('.cloudEvents.filters')
           ? { 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] }
           : { 'x-kubernetes-list-type': 'atomic' }),
         items: convert(node['items'] as Structural, `${path}[]`),
