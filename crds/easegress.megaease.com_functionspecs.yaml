@@ -726,7 +726,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 concurrency:
                   type: integer
-                  description: Requests that one instance handles at a time; 0 means no limit.
+                  description: Requests that one instance handles at a time; 0 means no limit. For containers it applies to each proxy.
                   format: int32
                   minimum: 0
                   maximum: 100000
@@ -762,7 +762,7 @@ spec:
                       type: string
                       maxLength: 64
                       description: Pause before the second attempt. It doubles for each further one.
-                    'on':
+                    failures:
                       maxItems: 32
                       type: array
                       items:

@@ -6,6 +6,8 @@ import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { maxRegoBytes, regoTimeoutMs } from '#operator/sources/rego/opa-build.ts';
 import { maxEncoderStreams } from '#proxy/compression/compressed-body.ts';
+import { mostAsyncBytes } from '#proxy/filters/function/async-queue.ts';
+import { longestAsyncBody } from '#proxy/filters/function/async-run.ts';
 import { mirrorLimits } from '#proxy/filters/proxy/mirror.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
@@ -353,6 +355,12 @@ function processes(): Row[] {
       count(maxSharedBudgets),
       none,
       'the others wait for a later round, with an equal share on each proxy; `easegress_proxy_limit_shares_truncated`',
+    ],
+    [
+      'asynchronous calls of functions: one body; memory per data thread',
+      `${size(longestAsyncBody)}; ${size(mostAsyncBytes)}, at most a quarter of the memory for clients, and half of that per function`,
+      '`--memory-budget`',
+      '413; 503; `easegress_function_async_events_total{event="refused"}`',
     ],
     [
       'live states in `easegress status`',

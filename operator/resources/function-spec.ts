@@ -115,7 +115,11 @@ export const functionSpecSchema = z
     ...templateFields,
     route: routeSchema.meta({ description: 'Requests that reach the function.', protects: true }).prefault({}),
     scale: scaleSchema.prefault({}),
-    concurrency: integer('Requests that one instance handles at a time; 0 means no limit.', 0, 100_000).default(0),
+    concurrency: integer(
+      'Requests that one instance handles at a time; 0 means no limit. For containers it applies to each proxy.',
+      0,
+      100_000,
+    ).default(0),
     timeout: durationField('Time limit for a call, at most 15 minutes. The client then gets 504.').default('30s'),
     coldStart: coldStartSchema.prefault({}),
     retry: functionRetrySchema.prefault({}),

@@ -16,7 +16,7 @@ import { Places } from './places.ts';
 import { Turns, type Line } from './turns.ts';
 
 /** For all functions of a thread, and at most a quarter of its memory budget. One function may use half of it. */
-const mostBytes = 128 * 1024 * 1024;
+export const mostAsyncBytes = 128 * 1024 * 1024;
 const bytesOfCall = 1024;
 const longestPauseMs = 300_000;
 /** A call that has not run uses up no attempt, and should start soon after the function is back. */
@@ -247,7 +247,7 @@ export class AsyncQueue implements Line {
 }
 
 function byteLimit(): number {
-  return Math.min(mostBytes, memoryBudget.limit / 4);
+  return Math.min(mostAsyncBytes, memoryBudget.limit / 4);
 }
 
 function sizeOf({ head: { target, headers }, body }: AsyncRequest): number {

@@ -30,7 +30,8 @@ export const functionRetrySchema = z
   .strictObject({
     maxAttempts: integer('Attempts of a call, including the first.', 1, 10).default(1),
     waitDuration: durationField('Pause before the second attempt. It doubles for each further one.').default('100ms'),
-    on: list(
+    // Not `on`, which kubectl reads as `true` (YAML 1.1).
+    failures: list(
       z
         .union([z.literal('connect'), z.int().min(400).max(599)])
         .meta({ description: '`connect` or a status code.', 'x-kubernetes-int-or-string': true }),

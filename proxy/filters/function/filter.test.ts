@@ -46,6 +46,13 @@ describe('a warm function', () => {
     expect(bench.calls.at(-1)?.revision).toBe('c');
   });
 
+  it('times out during an upload that does not end', async () => {
+    const bench = await warm({ timeout: '1s' });
+    const ctx = bench.send({ method: 'POST', body: new PushBody() });
+    await bench.wait(1000);
+    expect([statusOf(ctx), bench.open]).toEqual([504, []]);
+  });
+
   it('is cut off when a streamed response exceeds the timeout', async () => {
     const bench = await warm({ timeout: '1s' });
     const [ctx, body, errors] = [bench.send(), new PushBody(), [] as string[]];
@@ -185,7 +192,7 @@ describe('concurrency', () => {
 describe('retry', () => {
   const retry = { maxAttempts: 3, waitDuration: '100ms' };
 
-  it('repeats what `on` lists, and returns the last response', async () => {
+  it('repeats what `failures` lists, and returns the last response', async () => {
     const bench = await warm({ retry });
     const ctx = bench.send({ method: 'POST', body: textBody('order') });
     bench.open[0]?.fail('UpstreamReset');

@@ -157,7 +157,8 @@ export abstract class Invocation implements Waiter {
     const { upstream } = this.revision;
     if (upstream === null) throw new Error('a revision without a pool has given a permit');
     if (this.attempts++ === 0) this.sentAt = now;
-    else this.startTimer(this.left(), () => this.expire());
+    // The time limit of the pool starts again with each attempt, and while an upload makes progress.
+    if (this.attempts > 1 || isLong(this.request.body)) this.startTimer(this.left(), () => this.expire());
     this.attempt = new Attempt(this, upstream, permit, now);
     this.attempt.send();
   }
@@ -181,8 +182,8 @@ export abstract class Invocation implements Waiter {
       );
       return true;
     }
-    const { maxAttempts, waitDuration, on } = spec.retry;
-    if (this.attempts >= maxAttempts || !this.retries || !on.includes(outcome)) return false;
+    const { maxAttempts, waitDuration, failures: retried } = spec.retry;
+    if (this.attempts >= maxAttempts || !this.retries || !retried.includes(outcome)) return false;
     const pause = durationMs(waitDuration) * 2 ** (this.attempts - 1) * (1 + scope.random() / 4);
     if (pause >= this.left()) return false;
     this.gate.count('retries');
@@ -258,6 +259,10 @@ export abstract class Invocation implements Waiter {
     this.cancelTimer?.();
     this.cancelTimer = null;
   }
+}
+
+function isLong(body: Body | null): boolean {
+  return body !== null && (body.length < 0 || body.length > 64 * 1024);
 }
 
 function canResend(body: Body | RepeatableBody | null): boolean {
