@@ -106,6 +106,7 @@ export class WorkloadWatch implements AsyncDisposable {
       },
       troubled: (trouble) => this.troubled(one, trouble),
     });
+    this.watched.push(one);
     this.watches.push(watch);
     this.running.push(watch.run());
   }

@@ -1,34 +1,43 @@
 import { describe, expect, it } from 'vitest';
-import { podFaults, type PodFields } from './function-pod-policy.ts';
+import { podFaults } from './function-pod-policy.ts';
+import { readFunction, templateOf } from './read-function.ts';
+
+function read(fields: object) {
+  const { value } = readFunction({ runtime: 'knative', image: 'shop', ...fields }, 'shop');
+  if (value === null) throw new Error('the function is unreadable');
+  return value;
+}
 
 describe('the Pods of a function', () => {
-  it('may have ordinary volumes, a listed ServiceAccount and a restricted security context', () => {
-    const fields = {
+  it('may have a listed ServiceAccount and a restricted security context', () => {
+    const spec = read({
       serviceAccountName: 'reader',
-      volumes: [
-        { name: 'a', emptyDir: {} },
-        { name: 'b', projected: { sources: [{ secret: { name: 'key' } }] } },
-      ],
-      securityContext: { runAsNonRoot: true, privileged: false, capabilities: { drop: ['ALL'] } },
+      securityContext: { runAsNonRoot: true, capabilities: { drop: ['ALL'], add: ['NET_BIND_SERVICE'] } },
       knative: { annotations: { 'autoscaling.knative.dev/window': '10s' } },
-    };
-    expect(podFaults(fields, ['reader'])).toEqual([]);
+    });
+    expect([spec.refused, podFaults(spec, ['reader'])]).toEqual([false, []]);
   });
 
-  it.each<[string, PodFields]>([
+  it.each([
     ['spec.serviceAccountName', { serviceAccountName: 'admin' }],
-    ['spec.volumes[0].hostPath', { volumes: [{ name: 'a', hostPath: { path: '/data' } }] }],
-    ['spec.volumes[0].csi', { volumes: [{ name: 'a', emptyDir: {}, csi: {} }] }],
     [
       'spec.volumes[0].projected.sources[0].serviceAccountToken',
-      { volumes: [{ name: 'a', projected: { sources: [{ serviceAccountToken: { path: 'token' } }] } }] },
+      { volumes: [{ name: 'a', projected: { sources: [{ serviceAccountToken: {} }] } }] },
     ],
-    ['spec.securityContext.privileged', { securityContext: { privileged: true } }],
     ['spec.securityContext.capabilities', { securityContext: { capabilities: { add: ['SYS_ADMIN'] } } }],
-    ['spec.securityContext.seccompProfile', { securityContext: { seccompProfile: { type: 'Unconfined' } } }],
-    ['spec.securityContext.procMount', { securityContext: { procMount: 'Unmasked' } }],
+    ['spec.securityContext.seccompProfile', { securityContext: { seccompProfile: { type: 'Localhost' } } }],
     ['spec.knative.annotations', { knative: { annotations: { 'sidecar.istio.io/userVolume': '{}' } } }],
   ])('are refused for %s', (path, fields) => {
-    expect(podFaults(fields, ['reader']).map((fault) => fault.path)).toEqual([path]);
+    expect(podFaults(read(fields), ['reader']).map((fault) => fault.path)).toEqual([path]);
+  });
+
+  it.each([
+    ['hostPath', { volumes: [{ name: 'a', hostPath: { path: '/data' } }] }],
+    ['hostPath', { volumes: [{ name: 'a', emptyDir: {}, hostPath: { path: '/data' } }] }],
+    ['privileged', { securityContext: { privileged: true } }],
+    ['Unconfined', { securityContext: { seccompProfile: { type: 'Unconfined' } } }],
+    ['hostNetwork', { hostNetwork: true }],
+  ])('never get %s', (word, fields) => {
+    expect(JSON.stringify(templateOf(read(fields)))).not.toContain(word);
   });
 });

@@ -27,7 +27,6 @@ const securityFields: ReadonlyMap<string, (value: unknown) => string | null> = n
   ['runAsUser', anything],
   ['runAsGroup', anything],
   ['runAsNonRoot', anything],
-  ['fsGroup', anything],
   ['readOnlyRootFilesystem', anything],
   ['allowPrivilegeEscalation', anything],
   ['privileged', (value: unknown) => (value === false ? null : 'a function cannot be privileged; remove the field')],

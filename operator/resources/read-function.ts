@@ -149,7 +149,7 @@ function* envRules({ runtime, env, envFrom }: FunctionFields): Generator<Finding
   }
 }
 
-function* scaleRules({ runtime, scale }: FunctionFields, { stated }: Around): Generator<Finding> {
+function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: Around): Generator<Finding> {
   const { min, max, metric } = scale;
   const wrong = (field: string, message: string): Finding => ({
     code: 'InvalidScale',
@@ -162,6 +162,8 @@ function* scaleRules({ runtime, scale }: FunctionFields, { stated }: Around): Ge
     yield wrong('metric', 'inline functions cannot be scaled by `cpu`; use `concurrency` or `rps`');
   } else if (metric === 'cpu' && min === 0) {
     yield wrong('min', '`min` is 0, but without an instance there is no CPU use to scale by; set `min: 1`');
+  } else if (metric === 'cpu' && (resources.requests?.['cpu'] ?? resources.limits?.['cpu']) === undefined) {
+    yield wrong('metric', 'CPU use is measured as a share of `resources.requests.cpu`, which is missing; set it');
   }
   if (runtime !== 'inline') return;
   for (const field of Object.keys(stated['scale'] ?? {})) {

@@ -146,7 +146,7 @@ describe.concurrent('a container function', { timeout: 90_000 }, () => {
   });
 
   it('leaves a Service of the same name alone, and says so', async () => {
-    const spec = { clusterIP: 'None', selector: { app: 'other' } };
+    const spec = { clusterIP: 'None', selector: { app: 'other' }, ports: [{ name: 'http', port: 80 }] };
     const other = await gateway.namespace.apply({
       apiVersion: 'v1',
       kind: 'Service',
