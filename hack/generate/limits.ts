@@ -35,6 +35,7 @@ import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
 import { mostMembers } from '#operator/compile/ingress/hosts.ts';
 import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
+import { mostCode } from '#operator/resources/function-template.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
@@ -439,7 +440,8 @@ function objects(): Row[] {
       none,
       all,
     ],
-    ['Ingresses with the same host', count(mostMembers), none, '`HostConflict`: the oldest ones are served'],
+    ['characters in the code of an inline function', count(mostCode), none, closed('the route answers 503')],
+    ['Ingresses and functions with the same host, or without one', count(mostMembers), none, '`HostConflict`: the oldest ones are served'],
   ];
 }
 
