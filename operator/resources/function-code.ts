@@ -1,9 +1,9 @@
 // Checks the code of an inline function without running it: its syntax, whether Node.js can run its TypeScript by removing
 // the types, its default export, and its imports. Runners report everything else when they load the code.
 
-import { Script } from 'node:vm';
-import { parse } from '@babel/parser';
 import { isBuiltin } from 'node:module';
+import { createContext, Script, type Context } from 'node:vm';
+import { parse } from '@babel/parser';
 import { LRUCache } from 'lru-cache';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 
@@ -22,12 +22,15 @@ export function codeFault(code: string): string {
 const known = new LRUCache<string, string>({ max: 10_000 });
 
 const call = new Script('check()');
-const mostMs = 2000;
+let context: Context | undefined;
+const mostMs = 1000;
 
 /** TypeScript is parsed with backtracking, so some nested code takes exponential time. Such code is left to the runner. */
 function withinTime(check: () => string): string {
+  context ??= createContext();
+  context['check'] = check;
   try {
-    return String(call.runInNewContext({ check }, { timeout: mostMs }));
+    return String(call.runInContext(context, { timeout: mostMs }));
   } catch (error) {
     if ((error as { code?: unknown }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return '';
     throw error;

@@ -99,10 +99,11 @@ const securityContextSchema = z.strictObject({
 
 const quantities = (description: string) =>
   map(
+    // Any type, because a CRD cannot allow both `0.5` and `500m` otherwise.
     z
-      .union([z.number().min(0), z.string().max(64)])
+      .unknown()
       .refine((amount) => parseQuantity(amount) !== null, { error: 'a quantity such as `128Mi` or `500m`' })
-      .meta({ description: 'Quantity, such as `128Mi` or `500m`.', 'x-kubernetes-int-or-string': true }),
+      .meta({ description: 'Quantity, such as `128Mi` or `500m`.' }),
     16,
     description,
   ).optional();

@@ -20,7 +20,8 @@ const factors: Readonly<Record<string, number>> = {
 };
 
 /** The amount in bytes or cores. Null if it is negative or not a quantity. */
-export function parseQuantity(quantity: string | number): number | null {
+export function parseQuantity(quantity: unknown): number | null {
+  if (typeof quantity !== 'number' && (typeof quantity !== 'string' || quantity.length > 64)) return null;
   const [, digits, suffix = ''] =
     /^\+?((?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d{1,2})?)([A-Za-z]{0,2})$/.exec(String(quantity)) ?? [];
   const factor = factors[suffix];

@@ -34,6 +34,10 @@ describe('the code of an inline function', () => {
   ])('is refused (%#)', (code, fault) => {
     expect(codeFault(code)).toContain(fault);
   });
+
+  it('is left to the runner if parsing it would take hours', () => {
+    expect(codeFault(`export default ${'<T>(a = '.repeat(40)}(`)).toBe('');
+  });
 });
 
 describe('a FunctionSpec', () => {
@@ -59,6 +63,8 @@ describe('a FunctionSpec', () => {
     [{ ...inline, env: [{ name: 'A', value: 8080 }] }, 'has a value (not shown); expected a string; put it in quotes'],
     [{ ...inline, env: [{ name: 'A', valueFrom: {} }] }, 'set exactly one of `secretKeyRef` and `configMapKeyRef`'],
     [{ ...inline, triggers: [{ cron: { schedule: 'daily' } }] }, 'is not a cron expression'],
+    [{ ...inline, route: { visibility: 'none' }, triggers: [{ cron: { schedule: '* * * * *' } }] }, 'so it needs one'],
+    [{ ...inline, route: { visibility: 'none', pipelineRef: { name: 'auth' } } }, '`pipelineRef` does not run'],
     [{ ...inline, triggers: [{ cloudEvents: {} }] }, '`invoke: cloudevent`'],
     [{ ...inline, traffic: [{ latest: true, percent: 90 }] }, 'add up to 90; expected 100'],
     [{ ...inline, traffic: [{ revision: 'b-00001', percent: 100 }] }, 'expected a name such as `a-00001`'],

@@ -173,7 +173,7 @@ function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: 
 
 const longestCall = 15 * 60_000;
 
-function* callRules(spec: FunctionFields): Generator<Finding> {
+function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding> {
   const timeout = parseDuration(spec.timeout) ?? 0;
   if (timeout === 0 || timeout > longestCall) {
     yield invalid(
@@ -182,12 +182,20 @@ function* callRules(spec: FunctionFields): Generator<Finding> {
     );
   }
   const { hosts, tls, visibility } = spec.route;
-  if (tls !== undefined && (hosts.length === 0 || visibility === 'cluster')) {
+  if (tls !== undefined && (hosts.length === 0 || visibility !== 'public')) {
     yield invalid(['route', 'tls'], 'a certificate needs a public route with `hosts`; set them, or remove `tls`');
+  }
+  for (const field of visibility === 'none' ? Object.keys(stated['route'] ?? {}) : []) {
+    const why = 'with `visibility: none`';
+    if (field === 'pipelineRef') yield invalid(['route', field], `\`pipelineRef\` does not run ${why}; put its filters into the pipelines that call the function`);
+    else if (field !== 'visibility') yield ignored(['route', field], why);
   }
   for (const [index, { cron, cloudEvents }] of spec.triggers.entries()) {
     const fault = cron === undefined ? null : scheduleFault(cron.schedule, cron.timezone);
     if (fault !== null) yield invalid(['triggers', index, 'cron'], fault);
+    if (cron !== undefined && visibility === 'none') {
+      yield invalid(['triggers', index, 'cron'], 'a schedule calls the route of the function, so it needs one; use `visibility: cluster`');
+    }
     if ((cron === undefined) === (cloudEvents === undefined)) {
       yield invalid(['triggers', index], 'set exactly one of `cron` and `cloudEvents`');
     } else if (cloudEvents !== undefined && (spec.runtime !== 'inline' || spec.invoke !== 'cloudevent')) {

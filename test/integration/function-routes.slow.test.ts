@@ -108,6 +108,11 @@ describe('an inline function', () => {
     expect(await world.get(privatePort, '/fn/default/inner')).toMatchObject({ status: 200, body: 'inside' });
     expect(await world.get(port, '/fn/default/inner')).toMatchObject({ status: 404 });
     expect(await world.ask(port, get('/', 'a.test', 'X-FaaS-Func-Name: inner'))).toMatchObject({ status: 404 });
+    const unrouted = fn('inner', answering('inside'), { route: { visibility: 'none' } });
+    await world.write('inner.yaml', manifest(unrouted, call, server('web', own, [route('/', 'call')])));
+    await has('inner', 'Ready', 'True');
+    expect(await world.get(own, '/')).toMatchObject({ status: 200, body: 'inside' });
+    expect(await world.get(privatePort, '/fn/default/inner')).toMatchObject({ status: 404 });
   });
 });
 

@@ -117,6 +117,13 @@ describe('the route of a function', () => {
     expect(messages('web', 'Ingress')[0]).toContain('FunctionSpec default/a also has Prefix /x of a.io');
   });
 
+  it('is lost to an HTTPServer with its host, unless it needs no route', () => {
+    const web = rawObject('HTTPServer', 'web', { port: 8080, rules: [{ paths: [{ backend: 'p' }] }] });
+    expect(compiled([fn('a'), web]).codes('a')).toEqual(['RouteConflict']);
+    const { codes, names } = compiled([fn('a', { route: { visibility: 'none' } }), web]);
+    expect([codes('a'), names('rule').filter((name) => name.includes('FunctionSpec'))]).toEqual([[], []]);
+  });
+
   it('uses the certificate of an Ingress with its host, and is redirected like it', () => {
     const secured = ingress('/', aged(1), { tls: [{ hosts: ['a.io'], secretName: 'tls' }] });
     const { content } = compiled([
@@ -341,6 +348,11 @@ describe('a function', () => {
       functions: inCluster,
     });
     expect([codes('a'), paths('a')[0]?.pipeline]).toEqual([['InvalidField'], null]);
+  });
+
+  it('is not confused with the revisions of a StatefulSet', () => {
+    const { codes } = compiled([rawObject('ControllerRevision', 'db-1', { revision: 1, data: { spec: {} } })]);
+    expect(codes('db-1', 'ControllerRevision')).toEqual([]);
   });
 
   it('is warned about fields of another runtime', () => {

@@ -14,6 +14,7 @@ import { type Output, sameOutput, type Source } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { anyHost } from '../ingress/claims.ts';
 import type { HostMember } from '../ingress/hosts.ts';
+import type { IngressPort } from '../ingress/listeners.ts';
 import type { MemberHost, RouteMember } from '../ingress/member-claims.ts';
 import { memberId, memberTitle } from '../ingress/member-id.ts';
 import { memberRules, shareOf } from '../ingress/member-rules.ts';
@@ -65,8 +66,10 @@ function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeli
   const units: CompiledUnit[] = [];
   const diagnostics = certificateFindings(read, member);
   for (const entry of member.hosts) {
-    const { share, diagnostics: found } = shareOf(read, member, entry);
-    diagnostics.push(...found);
+    const { share, diagnostics: found, taken } = shareOf(read, member, entry);
+    // The function must not look ready while its URL leads elsewhere.
+    const isLost = share === null || taken.includes(portOf(object));
+    diagnostics.push(...(isLost ? found.map(asRouteConflict) : found));
     if (share === null) continue;
     const tag = tags.get(entry.host) ?? '';
     const base = { ...openPath, pipeline, setHeaders: tag === '' ? {} : { [tagHeader]: tag } };
@@ -75,6 +78,17 @@ function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeli
     diagnostics.push(...conflicts(object, source, entry, share));
   }
   return { units, diagnostics };
+}
+
+function portOf({ spec: { route } }: FunctionObject): IngressPort {
+  if (route.visibility === 'cluster') return 'private';
+  return route.tls === undefined ? 'http' : 'https';
+}
+
+function asRouteConflict(found: Diagnostic): Diagnostic {
+  if (found.code !== 'HostConflict') return found;
+  const message = `${found.message}, or \`visibility: none\` if only pipelines call the function`;
+  return diagnostic('RouteConflict', found.object, found.path, message);
 }
 
 /** Empty if older members have the path for all methods of the function. */

@@ -16,7 +16,7 @@ export function functionMember(object: TypedObject<'FunctionSpec'>): RouteMember
       : [...new Set(methods)].map((method) => ({ at: method, key, only: method }));
   const isPrivate = visibility === 'cluster';
   const hosts = routeHosts(object).map(({ host, field }) => ({ host, field, isPrivate, redirect: true, places }));
-  const isCertified = tls !== undefined && !isPrivate && object.spec.route.hosts.length > 0;
+  const isCertified = tls !== undefined && visibility === 'public' && object.spec.route.hosts.length > 0;
   return {
     origin: { kind, namespace, name },
     createdAt,

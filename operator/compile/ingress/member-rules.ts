@@ -19,6 +19,8 @@ export interface HostShare {
   readonly share: HostMember | null;
   /** With a `HostConflict`, another object gets the requests. */
   readonly diagnostics: readonly Diagnostic[];
+  /** Ports on which an HTTPServer gets all requests for the host. */
+  readonly taken: readonly IngressPort[];
 }
 
 /** For cells of level 8. If there is a share, the cell must output memberRules(), because the owner unit names them. */
@@ -30,9 +32,10 @@ export function shareOf(read: Reader, { origin, createdAt }: RouteMember, entry:
   if (share === null) {
     const crowded = `${mostMembers} older objects also have ${text}, and no more than that are served; use another host`;
     const refused = hostRefusal(read, { object: origin, createdAt }, match, field);
-    return { share, diagnostics: [refused ?? diagnostic('HostConflict', origin, field, crowded)] };
+    return { share, diagnostics: [refused ?? diagnostic('HostConflict', origin, field, crowded)], taken: [] };
   }
   const diagnostics: Diagnostic[] = [];
+  const taken: IngressPort[] = [];
   const options = read.get(ingressOptions, '');
   // Wildcards of an HTTPServer match one or more labels.
   const same = match?.kind === 'label' ? { ...match, kind: 'suffix' as const } : match;
@@ -46,7 +49,9 @@ export function shareOf(read: Reader, { origin, createdAt }: RouteMember, entry:
     } else if (read.get(ingressPortCell, port) !== null) {
       const server = serverBefore(read, number, same);
       const message = `HTTPServer ${server} also serves ${text} on port ${number} and takes precedence, so this route gets no requests there; use another host`;
-      if (server !== '') diagnostics.push(diagnostic('HostConflict', origin, field, message));
+      if (server === '') continue;
+      diagnostics.push(diagnostic('HostConflict', origin, field, message));
+      taken.push(port);
     } else if (port !== 'https') {
       const message = `an HTTPServer uses port ${number} with TLS, so this route is not served there; change the port of the HTTPServer`;
       diagnostics.push(diagnostic('PortSettingConflict', origin, field, message));
@@ -56,7 +61,7 @@ export function shareOf(read: Reader, { origin, createdAt }: RouteMember, entry:
     const message = `${memberTitle(share.guard)} protects all of ${text} with annotations that only apply to Ingresses, so this route answers 503; use another host`;
     diagnostics.push(diagnostic('ForeignProtection', origin, field, message));
   }
-  return { share, diagnostics };
+  return { share, diagnostics, taken };
 }
 
 /** The rule with these paths, and its variant that redirects to https. */
