@@ -237,14 +237,14 @@ spec:
                       maxProperties: 16
                       additionalProperties:
                         description: Quantity, such as `128Mi` or `500m`.
-                        x-kubernetes-int-or-string: true
+                        x-kubernetes-preserve-unknown-fields: true
                     limits:
                       type: object
                       description: Resources that each instance may use. Inline functions only have `memory`.
                       maxProperties: 16
                       additionalProperties:
                         description: Quantity, such as `128Mi` or `500m`.
-                        x-kubernetes-int-or-string: true
+                        x-kubernetes-preserve-unknown-fields: true
                   description: CPU and memory of each instance.
                   x-kubernetes-preserve-unknown-fields: true
                 image:
@@ -560,7 +560,8 @@ spec:
                       enum:
                         - public
                         - cluster
-                      description: With `cluster`, only the private port of the proxies serves the route.
+                        - none
+                      description: With `cluster`, only the private port of the proxies serves the route. With `none` there is no route, and only pipelines can call the function.
                     tls:
                       type: object
                       properties:

@@ -441,7 +441,12 @@ function objects(): Row[] {
       all,
     ],
     ['characters in the code of an inline function', count(mostCode), none, closed('the route answers 503')],
-    ['Ingresses and functions with the same host, or without one', count(mostMembers), none, '`HostConflict`: the oldest ones are served'],
+    [
+      'Ingresses and functions with the same host, or without one',
+      count(mostMembers),
+      none,
+      '`HostConflict`: the oldest ones are served',
+    ],
   ];
 }
 

@@ -34,7 +34,11 @@ export const routeSchema = z.strictObject({
   stripPrefix: flag('Removes `path` from the request, so that the function sees only the rest.').default(true),
   visibility: z
     .enum(['public', 'cluster', 'none'])
-    .meta({ description: 'With `cluster`, only the private port of the proxies serves the route. With `none` there is no route, and only pipelines can call the function.', protects: true })
+    .meta({
+      description:
+        'With `cluster`, only the private port of the proxies serves the route. With `none` there is no route, and only pipelines can call the function.',
+      protects: true,
+    })
     .default('public'),
   tls: z
     .strictObject({ secretName: requiredText('Name of a TLS Secret in the same namespace.', 253) })

@@ -56,7 +56,8 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   GlobalFilter: ({ spec }) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
   FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
   // Those of StatefulSets and DaemonSets may be in the same folder.
-  ControllerRevision: ({ spec, labels }) => labels[functionLabel] === undefined ? { value: null, findings: [] } : readPlain(functionRevisionKind, spec),
+  ControllerRevision: ({ spec, labels }) =>
+    labels[functionLabel] === undefined ? { value: null, findings: [] } : readPlain(functionRevisionKind, spec),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
 };
 

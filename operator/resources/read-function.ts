@@ -187,14 +187,21 @@ function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding
   }
   for (const field of visibility === 'none' ? Object.keys(stated['route'] ?? {}) : []) {
     const why = 'with `visibility: none`';
-    if (field === 'pipelineRef') yield invalid(['route', field], `\`pipelineRef\` does not run ${why}; put its filters into the pipelines that call the function`);
+    if (field === 'pipelineRef')
+      yield invalid(
+        ['route', field],
+        `\`pipelineRef\` does not run ${why}; put its filters into the pipelines that call the function`,
+      );
     else if (field !== 'visibility') yield ignored(['route', field], why);
   }
   for (const [index, { cron, cloudEvents }] of spec.triggers.entries()) {
     const fault = cron === undefined ? null : scheduleFault(cron.schedule, cron.timezone);
     if (fault !== null) yield invalid(['triggers', index, 'cron'], fault);
     if (cron !== undefined && visibility === 'none') {
-      yield invalid(['triggers', index, 'cron'], 'a schedule calls the route of the function, so it needs one; use `visibility: cluster`');
+      yield invalid(
+        ['triggers', index, 'cron'],
+        'a schedule calls the route of the function, so it needs one; use `visibility: cluster`',
+      );
     }
     if ((cron === undefined) === (cloudEvents === undefined)) {
       yield invalid(['triggers', index], 'set exactly one of `cron` and `cloudEvents`');

@@ -35,7 +35,8 @@ export const functionDiagnostics = {
   RouteConflict: {
     severity: 'error',
     title: 'Route is taken',
-    cause: 'An older function or Ingress has the same host and path, or an HTTPServer has the host, and gets the requests.',
+    cause:
+      'An older function or Ingress has the same host and path, or an HTTPServer has the host, and gets the requests.',
     remedy: 'Use another host, path or method. The function takes over as soon as the route is free.',
   },
   FunctionNotFound: {

@@ -61,6 +61,7 @@ describe('the CRDs', () => {
     );
     expect(kinds.map(([name]) => name.slice(name.lastIndexOf('.') + 1)).toSorted()).toEqual([
       'Filter',
+      'FunctionSpec',
       'GlobalFilter',
       'HTTPServer',
       'Pipeline',
@@ -77,6 +78,7 @@ describe('the CRDs', () => {
     const said = own.map(({ name, shortNames, categories }) => [name, shortNames, categories] as const);
     expect(said.toSorted(([a], [b]) => (a < b ? -1 : 1))).toEqual([
       ['filters', ['egf'], ['easegress']],
+      ['functionspecs', ['functions', 'function', 'egfn'], ['easegress']],
       ['globalfilters', ['eggf'], ['easegress']],
       ['httpservers', ['eghs'], ['easegress']],
       ['pipelines', ['egpl'], ['easegress']],
@@ -157,6 +159,24 @@ describe('an object', () => {
       Age: expect.any(String) as string,
     });
     expect(await table(namespace, 'pipelines')).toMatchObject({ Name: 'p', Accepted: 'True', Programmed: 'False' });
+  });
+
+  it('of a function is listed with URL, readiness and replicas, and keeps its runtime', async () => {
+    using namespace = await TestNamespace.create();
+    const spec = { runtime: 'container', image: 'a', resources: { limits: { cpu: 0.5, memory: '1Gi' } } };
+    await namespace.put('FunctionSpec', 'f', spec);
+    const conditions = [
+      { type: 'Ready', status: 'True', reason: 'Ready', message: '', lastTransitionTime: '2026-11-24T00:00:00Z' },
+    ];
+    await status(namespace, 'functionspecs', 'f', { conditions, url: 'http://a.test/', readyReplicas: 2 });
+    expect(await table(namespace, 'functionspecs')).toMatchObject({
+      URL: 'http://a.test/',
+      Ready: 'True',
+      Replicas: 2,
+    });
+    await expect(namespace.put('FunctionSpec', 'f', { ...spec, runtime: 'knative' })).rejects.toThrow(
+      '`runtime` cannot be changed',
+    );
   });
 
   it('is refused with two filters of one name, and with a status that is none', async () => {

@@ -16,11 +16,13 @@ const samples = readdirSync(path.join(root, 'config/samples/functions'))
   .map((name) => [name, read(`config/samples/functions/${name}`)] as const);
 
 /** The YAML blocks of a page that are whole objects. */
-const objectsIn = (page: string): string[] => [...read(page).matchAll(/^```yaml\n(apiVersion[^]*?)^```$/gm)].map(([, text = '']) => text);
+const objectsIn = (page: string): string[] =>
+  [...read(page).matchAll(/^```yaml\n(apiVersion[^]*?)^```$/gm)].map(([, text = '']) => text);
 
 const echo = 'export default (request) => Response.json({ url: request.url, mark: request.headers.get("x-mark") })';
 const answering = (text: string): string => `export default () => new Response('${text}')`;
-const fn = (name: string, inline: string, more: object = {}) => object('FunctionSpec', name, { runtime: 'inline', source: { inline }, ...more });
+const fn = (name: string, inline: string, more: object = {}) =>
+  object('FunctionSpec', name, { runtime: 'inline', source: { inline }, ...more });
 
 let world: World;
 let port = 0;
@@ -96,7 +98,9 @@ describe('an inline function', () => {
     await world.write('report.yaml', objectsIn('docs/functions.md')[1] ?? '');
     expect(await world.get(port, '/report')).toMatchObject({ status: 400 });
     expect(await world.ask(port, get('/', 'a.test', 'X-FaaS-Func-Name: report'))).toMatchObject({ status: 400 });
-    expect(await world.ask(port, get('/report', 'a.test', 'X-Api-Key: change-me'))).toMatchObject({ body: '{"members":3}' });
+    expect(await world.ask(port, get('/report', 'a.test', 'X-Api-Key: change-me'))).toMatchObject({
+      body: '{"members":3}',
+    });
   });
 
   it('can be private, and still be called by an HTTPServer through a Pipeline', async () => {
@@ -121,7 +125,11 @@ describe('the function in the README', () => {
     const [text = ''] = objectsIn('README.md');
     expect(text.trimEnd().split('\n')).toHaveLength(10);
     await world.write('first.yaml', text);
-    await world.untilAnswer('the new code serves', () => world.get(port, '/hello?name=Ada'), ({ body }) => body === 'Hello, Ada\n');
+    await world.untilAnswer(
+      'the new code serves',
+      () => world.get(port, '/hello?name=Ada'),
+      ({ body }) => body === 'Hello, Ada\n',
+    );
   });
 });
 
