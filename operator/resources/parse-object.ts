@@ -4,7 +4,6 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { isError, toDiagnostics, type Finding } from './finding.ts';
-import { functionLabel, functionRevisionKind } from './function-revision.ts';
 import { resourceKindsByName } from './index.ts';
 import type { ResourceKind } from './kind.ts';
 import type { RawObject } from './object.ts';
@@ -55,9 +54,6 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   Filter: ({ spec }) => readBounded(spec, () => readFilterObject(spec, ['spec'])),
   GlobalFilter: ({ spec }) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
   FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
-  // Those of StatefulSets and DaemonSets may be in the same folder.
-  ControllerRevision: ({ spec, labels }) =>
-    labels[functionLabel] === undefined ? { value: null, findings: [] } : readPlain(functionRevisionKind, spec),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
 };
 

@@ -15,6 +15,7 @@ import { ownGroup, resourceKinds, resourceKindsByName } from '#operator/resource
 import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
 import { translatedFields } from '#operator/resources/easegress-fields.ts';
 import { easegressFunctionHint } from '#operator/resources/easegress-function.ts';
+import { functionLabel } from '#operator/resources/function-revision.ts';
 import { httpServerOf } from '#operator/resources/grpc-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -127,6 +128,9 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
       `\`apiVersion\` of the ${kind.kind} is ${stated}; expected \`${expected}\``,
       kind.kind,
     );
+  }
+  if (kind.feature === 'functions' && texts(meta['labels'])[functionLabel] === undefined) {
+    return refuse('ForeignKind', `the ${kind.kind} does not belong to a function; it is ignored`, kind.kind);
   }
   const stray = strayFields(kind, value);
   const findings = stray.findings.map((finding) => ({ ...finding, ...identity(meta) }));

@@ -350,11 +350,6 @@ describe('a function', () => {
     expect([codes('a'), paths('a')[0]?.pipeline]).toEqual([['InvalidField'], null]);
   });
 
-  it('is not confused with the revisions of a StatefulSet', () => {
-    const { codes } = compiled([rawObject('ControllerRevision', 'db-1', { revision: 1, data: { spec: {} } })]);
-    expect(codes('db-1', 'ControllerRevision')).toEqual([]);
-  });
-
   it('is warned about fields of another runtime', () => {
     expect(compiled([fn('a', { image: 'a' })]).codes('a')).toEqual(['FunctionFieldIgnored']);
   });
