@@ -134,7 +134,7 @@ describe('the function in the README', () => {
 });
 
 describe.each(samples)('the sample %s', (name, text) => {
-  beforeAll(() => world.write(name, text));
+  beforeAll(() => world.write(name, text.replace('port: 8080', `port: ${port}`)));
 
   it.each(sampleRequests(text))('$text', async (request) => {
     expectFacts(await runCommand(request.text, { ports: new Map([['8080', port]]), file: read }), request.facts);

@@ -11,6 +11,8 @@ metadata:
   name: sum
 spec:
   runtime: inline
+  route:
+    visibility: none
   async:
     enabled: true
   source:
