@@ -47,7 +47,7 @@ export function functionStatus(facts: FunctionFacts): Required<Described> {
   const fault = common.find(({ type, status }) => type !== conditionTypes.programmed && status === 'False');
   const latest = latestReady(revisions)?.name;
   const resources = resourcesOf(facts, fault);
-  const routed = routingOf(common, input);
+  const routed = routingOf(common, input, spec);
   const ready = readinessOf(spec, [...(fault === undefined ? [] : [fault]), resources, routed]);
   const counted = [...instances.values()].flatMap(({ counts }) => counts ?? []);
   const replicas = counted.reduce((sum, counts) => sum + counts.replicas, 0);
@@ -112,7 +112,7 @@ const conflicts: ReadonlySet<string> = new Set([
   'ForeignProtection',
 ]);
 
-function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput): Verdict {
+function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput, spec: FunctionSpec | null): Verdict {
   const conflict = diagnostics.find(({ code }) => conflicts.has(code));
   if (conflict !== undefined) return no('HostConflict', conflict.message);
   const programmed = common.find(({ type }) => type === conditionTypes.programmed);
@@ -121,6 +121,8 @@ function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput
   }
   if (programmed.status === 'True') return yes('Routed');
   const { reason, message } = programmed;
+  // Pipelines that call it may be applied later.
+  if (reason === conditionReasons.unused && spec?.route.visibility === 'none') return yes('NoRoute');
   return no(reason === conditionReasons.noProxy ? 'NoGateway' : reason, message);
 }
 

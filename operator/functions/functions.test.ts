@@ -1,0 +1,136 @@
+// Revisions and status of inline functions from a folder, through the real compiler and status table. The test plays one
+// proxy and one runner, which acknowledge when it says so.
+
+import { setImmediate as turn } from 'node:timers/promises';
+import { describe, expect, it } from 'vitest';
+import { createCompiler } from '#operator/compile/compile.ts';
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { functionsOfFolder, gatewayOf } from '#operator/startup/open-functions.ts';
+import type { SessionAcks } from '#operator/status/acks.ts';
+import { printChanges } from '#operator/status/print.ts';
+import { createStatusTable } from '#operator/status/status.ts';
+import { createStore } from '#operator/store/store.ts';
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { logTo } from '#proxy/process/log.ts';
+
+const hello = { kind: 'FunctionSpec', namespace: 'default', name: 'hello' };
+const code = (text: string): string => `export default () => new Response('${text}');`;
+
+function folder() {
+  const [store, compiler] = [createStore(), createCompiler()];
+  const start = functionsOfFolder({
+    gateway: gatewayOf(ingressOfFiles, ''),
+    compiling: {},
+    log: logTo(() => undefined),
+  });
+  const functions = start(store, (stale) => void statuses.update({ stale }));
+  const statuses = createStatusTable(() => 0, undefined, functions);
+  store.onChange(() => {
+    const objects = store.takeChanges();
+    statuses.update({ objects, delta: compiler.update(objects) });
+  });
+  const applied = { proxy: new Map<string, string>(), runner: new Map<string, string>() };
+  const rejected = new Map<string, readonly Diagnostic[]>();
+  const isFor = (who: string, unit: string): boolean => unit.startsWith('function/') === (who === 'runner');
+  const isRouted = (): boolean => [...compiler.units().keys()].some((unit) => unit.startsWith('rule/'));
+  const sessions = (['proxy', 'runner'] as const).map((id): SessionAcks => ({
+    id,
+    proxy: id,
+    quarantined: false,
+    holds: (unit) => compiler.units().has(unit) && isFor(id, unit) && (id === 'runner' || isRouted()),
+    applied: (unit) => applied[id].get(unit),
+    rejected: id === 'runner' ? rejected : new Map(),
+  }));
+  let generation = 0;
+  const put = async (key: typeof hello, spec: Record<string, unknown>): Promise<void> => {
+    const plain = {
+      createdAt: '',
+      generation: ++generation,
+      labels: {},
+      annotations: {},
+      location: '',
+      imported: false,
+    };
+    store.apply([{ type: 'upsert', object: { ...key, ...plain, spec } }]);
+    await turn();
+  };
+  const ack = async (...who: readonly ('proxy' | 'runner')[]): Promise<void> => {
+    for (const id of who) {
+      for (const [unit, { inputs }] of compiler.units()) if (!rejected.has(unit)) applied[id].set(unit, inputs);
+      statuses.update({ acks: { sessions }, acked: 'all' });
+      await turn();
+    }
+  };
+  return {
+    store,
+    rejected,
+    put,
+    ack,
+    edit: (text: string, more: object = {}) =>
+      put(hello, { runtime: 'inline', source: { inline: code(text) }, ...more }),
+    line: () => printChanges(statuses.all).join('').replace('FunctionSpec default/hello: ', ''),
+    revisions: () => store.list('ControllerRevision').map(({ name }) => Number(name.slice(-5))),
+  };
+}
+
+const live = (revision: number): string =>
+  `live at http://localhost:8080/fn/default/hello, revision hello-0000${revision}`;
+
+describe('a function from a folder', () => {
+  it('is only ready when the runner has loaded it and the proxies have switched', async () => {
+    const { edit, ack, line } = folder();
+    for (const revision of [1, 2]) {
+      await edit(`version ${revision}`);
+      await ack('proxy');
+      expect(line()).toContain(`deploying, hello-0000${revision}: The runner is loading the code.`);
+      await ack('runner');
+      expect(line()).toContain('deploying, Not all proxies have the current route yet.');
+      await ack('proxy');
+      expect(line()).toBe(live(revision));
+    }
+  });
+
+  it('keeps its ready revision after an update that fails to load, and recovers with the next one', async () => {
+    const { edit, ack, line, rejected } = folder();
+    await edit('one');
+    await ack('runner', 'proxy');
+    rejected.set('function/default/hello-00002', [diagnostic('BuildFailed', hello, '', 'line 1: no such name')]);
+    await edit('two');
+    await ack('runner', 'proxy');
+    expect(line()).toBe('not ready (BuildFailed), hello-00002: line 1: no such name; last ready revision: hello-00001');
+    await edit('three');
+    await ack('runner', 'proxy');
+    expect(line()).toBe(live(3));
+  });
+
+  it('gets no revision for a syntax error or a change of scale, but for a change of its ConfigMap', async () => {
+    const { edit, put, revisions } = folder();
+    await edit('one');
+    await edit('one', { scale: { max: 3 } });
+    await edit("'(");
+    expect(revisions()).toEqual([1]);
+    await put(hello, { runtime: 'inline', source: { configMapRef: { name: 'hello', key: 'code' } } });
+    for (const text of ['two', 'three']) await put({ ...hello, kind: 'ConfigMap' }, { data: { code: code(text) } });
+    expect(revisions()).toEqual([1, 2, 3]);
+  });
+
+  it('keeps the revisions in use and the history limit, and none once it is deleted', async () => {
+    const { edit, ack, revisions, store } = folder();
+    const traffic = [{ revision: 'hello-00001', percent: 100 }];
+    for (let version = 1; version <= 6; version++) {
+      await edit(String(version), { revisionHistoryLimit: 1, traffic });
+      await ack('runner', 'proxy');
+    }
+    expect(revisions()).toEqual([1, 4, 5, 6]);
+    store.apply([{ type: 'delete', key: hello }]);
+    await turn();
+    expect(revisions()).toEqual([]);
+  });
+
+  it('is ready without a route before any pipeline calls it', async () => {
+    const { edit, ack, line } = folder();
+    await edit('one', { route: { visibility: 'none' } });
+    await ack('runner', 'proxy');
+    expect(line()).toBe('live, revision hello-00001');
+  });
+});
