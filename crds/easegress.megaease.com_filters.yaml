@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: filters.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.3.0
+    easegress.megaease.com/bundle-version: 0.3.1
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -830,7 +830,7 @@ spec:
                   description: Request headers that the policy can see, separated by commas.
                 readBody:
                   type: boolean
-                  description: Lets the policy see the request body, of up to 4 MiB.
+                  description: Depends on the filter kind.
                 policy:
                   description: Rego policy of package `http` with a rule `allow`. `valueFrom` may also refer to a bundle from `opa build -t wasm -e http/allow`.
                   x-kubernetes-preserve-unknown-fields: true
@@ -1554,6 +1554,46 @@ spec:
                         rootCertBase64:
                           description: 'CAs for the server certificate as base64-encoded PEM. Default: the system''s CAs.'
                           x-kubernetes-preserve-unknown-fields: true
+                code:
+                  description: 'The module: a path relative to the manifest, a URL, base64, or `valueFrom`. It may be compressed with gzip.'
+                  x-kubernetes-preserve-unknown-fields: true
+                digest:
+                  type: string
+                  maxLength: 71
+                  description: SHA-256 of the module, as `sha256sum` prints it. Required for a URL.
+                parameters:
+                  type: object
+                  description: Passed to `wasm_init`.
+                  maxProperties: 256
+                  additionalProperties:
+                    type: string
+                    maxLength: 65536
+                    description: Value.
+                maxConcurrency:
+                  type: integer
+                  description: Runs at the same time in one proxy. Others wait.
+                  format: int32
+                maxMemoryMiB:
+                  type: integer
+                  description: Memory of the module in each data thread.
+                  format: int32
+                sharedData:
+                  type: object
+                  description: Controls the data that all threads and proxies share.
+                  x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    version:
+                      type: string
+                      maxLength: 253
+                      description: Any text. When it changes, the module gets new, empty data.
+                    values:
+                      type: object
+                      description: Keys that are set at first, and again when you change their value here.
+                      maxProperties: 256
+                      additionalProperties:
+                        type: string
+                        maxLength: 8192
+                        description: Value.
                 kind:
                   type: string
                   minLength: 1

@@ -24,6 +24,8 @@ const usage = `easegress: a service gateway
   easegress migrate nginx           show which Ingresses of ingress-nginx can move here
   easegress compare [flags]         show how the answers of an old and a new gateway differ
   easegress new filter NAME         create a folder with a filter of your own and its test
+  easegress new wasm NAME           create an AssemblyScript project for a WebAssembly filter
+  easegress wasm list-data P F      show the shared data of a WebAssembly filter; also apply-data and delete-data
   easegress version                 print the version
   easegress help [command]          list the flags of a command
 
@@ -41,7 +43,8 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
   migrate: async (argv) => (await import('./commands/migrate/migrate.ts')).migrateCommand(argv, terminal),
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
-  new: async (argv) => (await import('./commands/new-filter.ts')).newCommand(argv, terminal),
+  new: async (argv) => (await import('./commands/new.ts')).newCommand(argv, terminal),
+  wasm: async (argv) => (await import('./commands/wasm-data.ts')).wasmCommand(argv, terminal),
   version: showVersion,
   help: showHelp,
 };

@@ -26,6 +26,7 @@ import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
 import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
 import { manageCache } from '#proxy/runtime/cache.ts';
+import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import type { AccessLogFormat } from '#proxy/records/observer.ts';
@@ -90,6 +91,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   registerLimitMetrics(metrics, runtime.memory.budgets);
   registerDemandMetrics(metrics, serving.parts);
   run.use(manageCache(serving, { log, metrics }));
+  run.use(manageSharedData(serving, { metrics, admin }));
   run.use(watchDescriptors({ log, clients: serving.clients }));
   admin.debug('units', (query) => describeUnits(runtime, query));
   admin.debug('fleet', () => runtime.fleet.states());
@@ -112,7 +114,10 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     metrics,
     admin,
     runtime,
-    drain: () => runtime.drain(settings.grace, settings.deadline, settings.readyUntil),
+    async drain() {
+      await runtime.drain(settings.grace, settings.deadline, settings.readyUntil);
+      await handOverData(serving.sharedData);
+    },
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };
 }

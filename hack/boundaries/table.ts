@@ -28,6 +28,8 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/jwt': { rooms: [] },
   // WebAssembly modules that others have written.
   'proxy/wasm': { rooms: [] },
+  // Keys and values that all threads and proxies share for a filter.
+  'proxy/shared-data': { rooms: contract, packages: ['zod'] },
   'proxy/contract': { rooms: ['proxy/primitives'], packages: ['zod'] },
   // Code that all versions of HTTP share, and socket handling.
   'proxy/http': { rooms: ['proxy/exchange', 'proxy/primitives'] },
@@ -107,6 +109,18 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: ['proxy/filters/opa-filter', 'proxy/wasm'],
     packages: ['@open-policy-agent/opa-wasm'],
   },
+  'proxy/filters/wasm-host': {
+    rooms: [
+      'proxy/exchange',
+      'proxy/filters/header-schema.ts',
+      'proxy/filters/url-text.ts',
+      'proxy/pipeline',
+      'proxy/shared-data',
+      'proxy/wasm',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   // One request: from the router through its pipeline to the response.
   'proxy/requests': {
     rooms: [
@@ -164,6 +178,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/pipeline/clock.ts',
       'proxy/process',
       'proxy/records',
+      'proxy/shared-data',
       'proxy/sources/disk.ts',
       'proxy/sources/source.ts',
       'proxy/sources/unit-blocks.ts',
@@ -294,7 +309,7 @@ export const rooms: Readonly<Record<string, Room>> = {
     packages: ['zod'],
   },
   // The filter that it writes imports the package.
-  'operator/commands/new-filter.ts': { rooms: ['operator/commands/terminal.ts'], packages: ['easegress'] },
+  'operator/commands/new-filter.ts': { rooms: [], packages: ['easegress'] },
   // The API server verifies the identity of proxies and replicas.
   'operator/publish/identity': {
     rooms: ['operator/publish', 'operator/kubernetes', 'proxy/process', ...contract],

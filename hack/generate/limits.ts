@@ -44,6 +44,7 @@ import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
+import { wasmRows } from './wasm-limits.ts';
 
 type Row = readonly [what: string, most: string, setting: string, above: string];
 
@@ -387,6 +388,7 @@ function objects(): Row[] {
       none,
       '`PolicyNotCompiled`: proxies keep the previous pipeline',
     ],
+    ...wasmRows(size),
     ['size of a file that a filter names', size(maxFileBytes), none, '`ValueNotFound`: the pipeline answers 503'],
     [
       'manifests in a folder',

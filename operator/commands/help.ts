@@ -8,6 +8,7 @@ import { explainFields } from './explain.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { purgeSettings } from './purge.ts';
 import { statusFields } from './status.ts';
+import { wasmSettings } from './wasm-data.ts';
 
 const places = ['-f, --files PATH', 'file, folder, or - for standard input; can be repeated'] as const;
 const headers = ['--header NAME:VALUE', 'header of the request; can be repeated'] as const;
@@ -27,10 +28,19 @@ function page(usage: string, about: string, flags: string): string {
 
 export const commandHelp: Readonly<Record<string, string>> = {
   new: `easegress new filter NAME
+easegress new wasm NAME
 
-Creates the folder NAME with a filter of your own in TypeScript, a manifest that uses it, and a test. proxy/filters/custom
-describes such filters.
+Creates the folder NAME with a filter of your own, a manifest that uses it, and a test. A \`filter\` is written in TypeScript
+(see proxy/filters/custom), a \`wasm\` filter in AssemblyScript (see proxy/filters/wasm-host).
 `,
+  wasm: `easegress wasm list-data PIPELINE FILTER [flags]
+easegress wasm apply-data PIPELINE FILTER KEY=VALUE … [flags]
+easegress wasm delete-data PIPELINE FILTER [flags]
+
+Shows, sets or deletes the shared data of a WasmHost filter through the debug port of one proxy. Changes reach all proxies.
+Exit code 1 if the proxy refuses, 2 for incorrect usage.
+
+${describeFlags(wasmSettings, { first: [['-f, --files PATH', 'for apply-data: YAML or JSON file with keys and values']] })}`,
   purge: `easegress purge [KIND/]NAME [flags]
 
 Removes cached responses of a Pipeline, or of httpserver/NAME or globalfilter/NAME, from all proxies. Without --debug it uses

@@ -1,38 +1,7 @@
-// `easegress new filter NAME`: a folder with a filter of one's own that works, a manifest that uses it, and a test that sends
+// The files of `easegress new filter NAME`: a filter of one's own that works, a manifest that uses it, and a test that sends
 // it a request through a real gateway.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
-import type { Terminal } from './terminal.ts';
-
-/** `place`: where the folder is created. */
-export function newCommand(argv: readonly string[], terminal: Terminal, place = '.'): number {
-  const [what, name, ...more] = argv;
-  if (what !== 'filter' || name === undefined || more.length > 0) {
-    terminal.err('easegress new: state what to create, as in `easegress new filter hello`\n');
-    return 2;
-  }
-  if (!/^[a-z][a-z0-9-]{0,49}$/.test(name)) {
-    const rule = 'use up to 50 lower-case letters, digits and `-`, beginning with a letter';
-    terminal.err(`easegress new: ${JSON.stringify(name)} cannot be the name of a filter; ${rule}\n`);
-    return 2;
-  }
-  const folder = path.join(place, name);
-  try {
-    mkdirSync(folder);
-  } catch (error) {
-    const reason = (error as NodeJS.ErrnoException).code === 'EEXIST' ? 'it already exists' : (error as Error).message;
-    terminal.err(`easegress new: cannot create the folder ${name}: ${reason}; choose another name or folder\n`);
-    return 1;
-  }
-  for (const [file, text] of Object.entries(filesOf(name))) writeFileSync(path.join(folder, file), text);
-  terminal.out(
-    `Created ${name}/${name}.ts. To test it, then serve it on port 8080:\n\n  cd ${name}\n  npm test\n  npm start\n`,
-  );
-  return 0;
-}
-
-function filesOf(name: string): Readonly<Record<string, string>> {
+export function filterFiles(name: string): Readonly<Record<string, string>> {
   const packageJson = {
     name,
     private: true,
@@ -94,7 +63,8 @@ spec:
         greeting: Good morning
 `;
 
-const testText = `// Sends requests to a gateway with the filter.
+/** `NAME` stands for the name of the manifest. */
+export const testText = `// Sends requests to a gateway with the filter.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

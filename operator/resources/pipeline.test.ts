@@ -196,7 +196,7 @@ describe('Filter and GlobalFilter say what is wrong:', () => {
   itFinds('Filter', [
     ['no kind', {}, 'InvalidField spec.kind', 'missing'],
     ['a field of the kind', { kind: 'Proxy', pools: 'a' }, 'InvalidField spec.pools', '"a"', 'a list'],
-    ['a kind that is planned', { kind: 'WasmHost' }, 'FilterNotYetActive spec.kind', '`WasmHost`'],
+    ['a kind that is planned', { kind: 'WAF' }, 'FilterNotYetActive spec.kind', '`WAF`'],
   ]);
   itFinds('GlobalFilter', [
     ['neither side', {}, 'InvalidField spec', '`beforePipeline`'],

@@ -77,6 +77,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    * proxies check them when they have loaded it.
    */
   readonly runsModule?: true;
+  /** Its values are compiled modules. Its errors may name their imports and exports, so they are not redacted. */
+  readonly hasBinaryValues?: true;
   /** A `sourced` field that may contain Rego source. The operator compiles it, and the filter gets the bundle. */
   readonly regoField?: string;
   /** A field that names a `Retry` policy of the pipeline, which applies to `scope.forwarder`. */

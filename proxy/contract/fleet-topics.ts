@@ -17,6 +17,7 @@ import {
 } from './function-demand.ts';
 import { joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
 import { maxReportBytes } from './messages.ts';
+import { dataMessage, joinMessages, type DataMessage } from './shared-data.ts';
 
 /** Milliseconds between two reports of a topic, and between two results. */
 export const fleetIntervalMs = 5_000;
@@ -65,6 +66,7 @@ export const merges = {
   } satisfies Merge<ReportedState>,
   budget: { value: budgetUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<BudgetUse>,
   demand: { value: demand, join: joinDemand, rank: rankOfDemand, later: laterDemand } satisfies Merge<Demand>,
+  data: { value: dataMessage, join: joinMessages, rank: ({ turn }) => -turn, later: same } satisfies Merge<DataMessage>,
 } as const;
 
 export interface FleetTopic {
@@ -93,6 +95,8 @@ export const fleetTopics = {
   functions: { merge: 'demand', mostKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
   /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
   cancels: { merge: 'max', mostKeys: 500, fast: true, forThreads: true },
+  /** See shared-data.ts. */
+  data: { merge: 'data', mostKeys: 1_000, fast: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 

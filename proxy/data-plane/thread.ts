@@ -28,6 +28,7 @@ import { countLines, createObserver, type AccessLogFormat } from '#proxy/records
 import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
 import { PortTls } from './port-tls.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
+import { TableRequests } from '#proxy/threads/table-requests.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/threads/thread-host.ts';
 import type { FromThread } from '#proxy/threads/thread-messages.ts';
 
@@ -89,6 +90,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const series = new SeriesPages(start.firstPage);
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
   const cache = new CacheStore(start.cache, start.index);
+  const tables = new TableRequests(answer);
   const writer = openLog(start.accessLog, series, log);
   const observer = createObserver(series, writer, start.accessLogFormat);
   const clock = { now: () => performance.now(), timer: runLater };
@@ -149,6 +151,8 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       fileRoots: start.fileRoots ?? null,
       isShared: start.isShared ?? false,
       warn: (fields, message) => log.warn(fields, message),
+      log: (level, fields, message) => log[level](fields, message),
+      openTable: (request) => tables.open(request),
     },
     port: {
       index: start.index,
@@ -177,6 +181,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       cache.replaceSegments(segments);
       trimHeap();
     },
+    takeTable: (id, table) => tables.take(id, table),
     reopenLog: () => writer?.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);

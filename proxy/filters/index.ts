@@ -31,6 +31,7 @@ import { resultBuilder } from './result-builder/filter.ts';
 import { rewriter } from './rewriter/filter.ts';
 import { simpleHttpProxy } from './simple-http-proxy/filter.ts';
 import { validator } from './validator/filter.ts';
+import { wasmHost } from './wasm-host/filter.ts';
 import { webSocketProxy } from './web-socket-proxy/filter.ts';
 
 const definitions: readonly FilterDefinition[] = [
@@ -64,6 +65,7 @@ const definitions: readonly FilterDefinition[] = [
   bodyReplacer,
   simpleHttpProxy,
   validator,
+  wasmHost,
   webSocketProxy,
 ];
 

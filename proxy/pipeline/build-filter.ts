@@ -68,7 +68,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   const fail = (error: unknown): never => {
     scope.dispose();
     // The text of a module is no secret, and words of it are what its errors are about.
-    const secrets = definition.schema.runsModule === true ? noValues : values;
+    const secrets = (definition.schema.runsModule ?? definition.schema.hasBinaryValues) === true ? noValues : values;
     throw new PipelineBuildError(`${path}.spec`, messageWithout(secrets, error), causeOf(secrets, error));
   };
   try {

@@ -2,6 +2,7 @@
 
 import type { CacheStore } from '#proxy/cache/store.ts';
 import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
+import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import { withoutSecrets } from '#proxy/primitives/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
@@ -33,6 +34,12 @@ export interface ScopeKit extends BackgroundKit {
   readonly fileRoots?: readonly string[] | null;
   readonly isShared?: boolean;
   readonly cache?: CacheStore;
+  readonly openTable?: (request: TableRequest) => Promise<SharedArrayBuffer>;
+  readonly log?: (
+    level: Parameters<FilterScope['log']>[0],
+    fields: Readonly<Record<string, string>>,
+    message: string,
+  ) => void;
   /** `outside`: for a tenant, see ConnectPolicy. */
   readonly forwarder?: (name: string, settings: ForwarderSettings, outside: boolean) => Forwarder;
 }
@@ -67,6 +74,8 @@ export class BuiltScope implements FilterScope {
   private readonly startTimer: ScopeKit['timer'];
   private readonly counters: ScopeKit['shared'];
   private readonly warn: ScopeKit['warn'];
+  private readonly openTable: ScopeKit['openTable'];
+  private readonly writeLog: ScopeKit['log'];
   private readonly events: readonly string[];
   private readonly countEvent: ((event: number) => void) | undefined;
   private readonly kind: string;
@@ -97,6 +106,8 @@ export class BuiltScope implements FilterScope {
     this.startTimer = kit.timer;
     this.counters = kit.shared;
     this.warn = kit.warn;
+    this.openTable = kit.openTable;
+    this.writeLog = kit.log;
     this.former = former;
     this.events = events;
     this.kind = kind;
@@ -163,6 +174,15 @@ export class BuiltScope implements FilterScope {
 
   sharedByAll(key: string, slots: number): Int32Array {
     return this.counters(key, slots);
+  }
+
+  sharedData(version: string, values: Readonly<Record<string, string>>): Promise<SharedArrayBuffer> {
+    if (this.openTable === undefined) throw new Error('there is no shared data here');
+    return this.openTable({ unit: this.id.slice(0, -this.name.length - 1), filter: this.name, version, values });
+  }
+
+  log(level: Parameters<FilterScope['log']>[0], text: string): void {
+    this.writeLog?.(level, { pipeline: this.pipeline, filter: this.name, text }, 'output of a filter');
   }
 
   cacheStore(): CacheStore {

@@ -188,6 +188,13 @@ export interface FilterScope {
   shared(key: string, slots: number): Int32Array;
   /** The same, but for all filters together: what they keep there is told apart by their `id`. */
   sharedByAll(key: string, slots: number): Int32Array;
+  /**
+   * The memory of this filter's DataTable, which all threads and proxies share. `version` and `values` are those of the field
+   * `sharedData` in its spec. Rejects if too many filters have one.
+   */
+  sharedData(version: string, values: Readonly<Record<string, string>>): Promise<SharedArrayBuffer>;
+  /** Logs a text that a user's code has written. The caller limits the rate. */
+  log(level: 'debug' | 'info' | 'warn' | 'error', text: string): void;
   /** The response cache of the proxy. Only while `create` runs. */
   cacheStore(): CacheStore;
 }

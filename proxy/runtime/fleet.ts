@@ -66,9 +66,11 @@ export class Fleet implements FleetMember, Disposable {
     return { values, proxies, ageMs: this.kit.now() - at };
   }
 
-  /** The state of every topic that has a result, for debug pages. */
+  /** The state of every topic that has a result, for debug pages. Shared data has a page of its own. */
   states(): Readonly<Record<string, unknown>> {
-    return Object.fromEntries([...this.heard.keys()].map((topic) => [topic, this.state(topic)]));
+    return Object.fromEntries(
+      [...this.heard.keys()].filter((topic) => topic !== 'data').map((topic) => [topic, this.state(topic)]),
+    );
   }
 
   /** At once, so that a proxy which came from another operator is missing for no time. */

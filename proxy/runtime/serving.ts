@@ -27,6 +27,7 @@ import { poolStates } from './pool-reports.ts';
 import { shareLimits } from './fleet-limits.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
 import { ThreadParts } from './thread-parts.ts';
+import { openSharedData, type SharedData } from './shared-data.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
 import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
@@ -75,6 +76,7 @@ export interface Serving {
   readonly series: SeriesTable;
   readonly cache: CacheManager;
   readonly parts: ThreadParts;
+  readonly sharedData: SharedData;
   /** The process's capacity for client connections. */
   readonly clients: ClientPlaces;
 }
@@ -106,6 +108,7 @@ export async function startServing(
   const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
   const maxClients = clientsFor(descriptorLimit(), count, log);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
+  const sharedData = await openSharedData(settings, log);
   const failing = new FailingServers(log);
   // Threads have nothing to report before they get units, which is after the runtime has started.
   let parts: ThreadParts | null = null;
@@ -154,6 +157,7 @@ export async function startServing(
         failures: (failures) => failing.add(failures, now()),
         part: (index, topic, values) => parts?.take(index, topic, values),
         nameEvent: (name, event, text) => series.nameEvent(name, event, text),
+        openTable: (request) => sharedData.stores.open(request),
         fatal,
       });
     },
@@ -167,7 +171,7 @@ export async function startServing(
   runtime.states.add(() => failing.states(now()));
   shareFigures(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
-  return { runtime, series, cache, parts, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
+  return { runtime, series, cache, parts, sharedData, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
 }
 
 /** An unusable log destination is reported at startup. A later failure loses lines but does not stop the process. */

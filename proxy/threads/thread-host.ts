@@ -31,6 +31,7 @@ export interface DataPlane {
   /** What other threads or proxies have reported. */
   topic?(topic: TopicName, values: FleetValues): void;
   cacheSegments?(segments: readonly Segment[]): void;
+  takeTable?(id: number, table: SharedArrayBuffer | string): void;
   /** Reopens the access log after rotation. */
   reopenLog(): void;
   /** Keeps accepting for `graceMs`, then resolves once all requests have ended. Aborts those left at the deadline. */
@@ -80,6 +81,9 @@ export function hostDataPlane(
         return;
       case 'cacheSegments':
         plane.cacheSegments?.(message.segments);
+        return;
+      case 'table':
+        plane.takeTable?.(message.id, message.table);
         return;
       case 'reopenLog':
         plane.reopenLog();

@@ -14,6 +14,7 @@ import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
+import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { LogFields, LogLevel } from '#proxy/process/log.ts';
@@ -86,6 +87,8 @@ export type ToThread =
   | { type: 'tickets'; secret: TicketSecret }
   /** The cache has shrunk. */
   | { type: 'cacheSegments'; segments: readonly Segment[] }
+  /** The answer to `openTable`: the memory, or why there is none. */
+  | { type: 'table'; id: number; table: SharedArrayBuffer | string }
   /** These units' slots are about to be reused. */
   | { type: 'releaseSeries'; names: readonly string[] }
   /** The access log was rotated. */
@@ -103,6 +106,7 @@ export type FromThread =
   | { type: 'committed'; id: number }
   | { type: 'drained'; cut: Cut }
   | { type: 'states'; id: number; states: readonly UnitState[] }
+  | { type: 'openTable'; id: number; request: TableRequest }
   | { type: 'ejected'; upstream: string; ejection: Ejection }
   | { type: 'failures'; failures: readonly ServerFailures[] }
   /** The thread's part of a fleet topic. */

@@ -9,6 +9,7 @@
 import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Rejection } from '#proxy/contract/messages.ts';
+import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { ThreadPort } from './thread-port.ts';
@@ -32,6 +33,8 @@ export interface ThreadGroupOptions {
   readonly ejected?: (upstream: string, ejection: Ejection) => void;
   readonly failures?: (failures: readonly ServerFailures[]) => void;
   readonly part?: (index: number, topic: TopicName, values: FleetValues) => void;
+  /** Returns the memory of a filter's shared data, or why there is none. */
+  readonly openTable?: (request: TableRequest) => SharedArrayBuffer | string;
   /** Too many threads ended: the process should end too. */
   readonly fatal: (error: Error) => void;
   /** A thread that stays on one unit for this long without responding is terminated. */
@@ -269,6 +272,11 @@ export class ThreadGroup implements AsyncDisposable {
       case 'part':
         this.options.part?.(thread.index, message.topic, message.values);
         return;
+      case 'openTable': {
+        const table = this.options.openTable?.(message.request) ?? 'there is no shared data here';
+        thread.port.post({ type: 'table', id: message.id, table });
+        return;
+      }
       case 'event':
         this.options.nameEvent?.(message.series, message.event, message.name);
         return;

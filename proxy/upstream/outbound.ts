@@ -12,6 +12,7 @@ import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 /** Bytes. Key sets and verdicts have a few KB. */
 const longestBody = 1024 * 1024;
 const longestReadMs = 10_000;
+const maxRedirects = 5;
 /** Kept for the next call. */
 const idleConnections = { keepAlive: true, maxSockets: 32, maxFreeSockets: 4, timeout: 30_000 };
 
@@ -105,8 +106,34 @@ export class Outbound {
     return body.replace(/^\uFEFF/, '');
   }
 
+  /** A file, with redirects followed. They may lead anywhere that is allowed, so the caller must check a digest. */
+  async download(
+    url: string,
+    { maxBytes, signal }: { readonly maxBytes: number; readonly signal: AbortSignal },
+  ): Promise<Buffer> {
+    try {
+      for (let redirects = 0, next = url; ; redirects++) {
+        const response = await this.send({ url: next, headers: { Accept: '*/*' }, repeatable: true, signal });
+        const { statusCode: status = 0, headers } = response;
+        if (status === 200) return await readBody(response, maxBytes);
+        response.destroy();
+        const isRedirect = status >= 300 && status < 400;
+        if (!isRedirect || headers.location === undefined || redirects === maxRedirects) throw statusError(status);
+        next = new URL(headers.location, next).href;
+      }
+    } catch (error) {
+      throw explained(error, signal);
+    }
+  }
+
   /** For servers whose errors say something. */
   async ask(call: OutboundCall): Promise<OutboundAnswer> {
+    const response = await this.send(call);
+    const { statusCode: status = 0, headers: fields } = response;
+    return { status, type: fields['content-type'] ?? '', body: (await readBody(response, longestBody)).toString() };
+  }
+
+  private async send(call: OutboundCall): Promise<IncomingMessage> {
     const { url, body, headers = {}, insecure = false, repeatable = false, signal } = call;
     const { protocol, hostname } = new URL(url);
     this.checkHost(hostname);
@@ -126,22 +153,20 @@ export class Outbound {
       if (repeatable && sent.reusedSocket && error.code === 'ECONNRESET') return null;
       throw error;
     });
-    if (response === null) return this.ask({ ...call, repeatable: false });
-    const { statusCode: status = 0, headers: fields } = response;
-    return { status, type: fields['content-type'] ?? '', body: await readBody(response) };
+    return response ?? this.send({ ...call, repeatable: false });
   }
 }
 
-async function readBody(response: IncomingMessage): Promise<string> {
+async function readBody(response: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
     // Leaving the loop ends the connection.
-    if (length > longestBody) throw new Error(`the response is longer than ${longestBody} bytes`);
+    if (length > maxBytes) throw new Error(`the response is longer than ${maxBytes} bytes`);
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString();
+  return Buffer.concat(chunks);
 }
 
 function forbidden(host: string): string {

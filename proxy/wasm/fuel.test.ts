@@ -74,7 +74,7 @@ describe('a module with fuel', () => {
   it.each([
     ['fills memory in one step', [0, 0x41, 0, 0x41, 0, 0x41, 0, 0xfc, 0x0b, 0, 0x0b], /not supported \(0xfc\)/],
     ['fills the counter itself', [0, 0x41, 99, 0x24, 0, 0x0b], /global variable that it does not have/],
-    ['has unknown instructions', [0, 0xfd, 0, 0x0b], /not supported \(0xfd\)/],
+    ['has unknown instructions', [0, 0xfe, 0, 0x0b], /not supported \(0xfe\)/],
     ['breaks off', [0, 0x41], /incomplete/],
   ])('is refused when it %s', (_, body, reason) => {
     expect(() => withFuel(moduleOf(nothing, body), 100)).toThrow(reason);

@@ -1,225 +1,147 @@
-// Puts a limit to what a WebAssembly module can compute: each function and each round of a loop takes one from a counter, and
-// without any left the module traps. Its host fills the counter before each call. Nothing else ends an endless loop in the
-// thread that runs it, and this costs next to nothing.
+// Puts a limit to what a WebAssembly module can compute: each function and each round of a loop takes fuel from a counter.
+// Nothing else ends an endless loop in the thread that runs it, and this costs next to nothing.
 //
 //   loop …                →  loop (global.set $fuel (i32.sub (global.get $fuel) (i32.const 1)))
-//                                 (if (i32.lt_s (global.get $fuel) (i32.const 0)) (then unreachable)) …
+//                                 (if (i32.lt_s (global.get $fuel) (i32.const 0)) (then …)) …
 //
-// https://webassembly.github.io/spec/core/binary/index.html
+// Without fuel the module either traps (withFuel) or asks its host for more (withLimits), which then looks at the clock.
+
+import { externalKinds, ModuleError, Reader, sectionIds, Sections, signed, unsigned } from './binary.ts';
+import { skipInstruction, skipType, unsupported } from './instructions.ts';
+import { type Outline, outlineOf } from './outline.ts';
+
+export { ModuleError } from './binary.ts';
 
 /** Name under which the counter is exported. */
 export const fuelName = 'fuel left';
+/** An exported table. The host puts a function there that returns more fuel, or throws. */
+export const refuelName = 'more fuel';
+/** The start function, which the host calls once it can refuel. */
+export const startName = 'start function';
 
-export class ModuleError extends Error {}
+export const pageBytes = 65_536;
+const maxTables = 4;
+const maxTableEntries = 200_000;
 
-const sections = { import: 2, global: 6, export: 7, code: 10 } as const;
-/** Sections stand in this order; later proposals have put two between others. */
-const order = [1, 2, 3, 4, 5, 13, 6, 7, 8, 9, 12, 10, 11];
+interface Metering {
+  /** The module's own globals. The counter follows them. */
+  readonly globals: number;
+  /** Code that runs in a function of that size on entry and in each round of a loop. */
+  readonly step: (functionBytes: number) => Uint8Array;
+  /** Code that runs before such instructions. Null refuses them. */
+  readonly bulk: Uint8Array | null;
+  readonly grow: Uint8Array | null;
+}
 
-/** `initial` is for whatever runs while the module is instantiated. Throws ModuleError. */
+/** The host fills the counter before each call. `initial` is for the start function. Throws ModuleError. */
 export function withFuel(module: Uint8Array, initial: number): Uint8Array<ArrayBuffer> {
-  const all = sectionsOf(module);
-  const imported = new Reader(bodyOf(all, sections.import)).importedGlobals();
-  const globals = new Reader(bodyOf(all, sections.global));
-  const index = imported + globals.count();
-  const counter = [0x7f, 0x01, 0x41, ...signed(initial), 0x0b];
-  const name = Buffer.from(fuelName);
-  appendTo(all, sections.global, counter);
-  appendTo(all, sections.export, [name.length, ...name, 0x03, ...unsigned(index)]);
-  const code = all.find(({ id }) => id === sections.code);
-  if (code !== undefined) code.body = meteredCode(code.body, index);
-  const parts = all.flatMap(({ id, body }) => [Uint8Array.of(id, ...unsigned(body.length)), body]);
-  return new Uint8Array(Buffer.concat([module.subarray(0, 8), ...parts]));
+  const sections = new Sections(module);
+  const globals = addGlobal(sections, outlineOf(sections), initial);
+  sections.export(fuelName, externalKinds.global, globals);
+  const step = Uint8Array.from(take(globals, constant(1), [0x00]));
+  meterCode(sections, { globals, step: () => step, bulk: null, grow: null });
+  return sections.bytes();
 }
 
-interface Section {
-  readonly id: number;
-  body: Uint8Array;
-}
-
-function sectionsOf(module: Uint8Array): Section[] {
-  const reader = new Reader(module, 8);
-  const found: Section[] = [];
-  while (!reader.atEnd()) {
-    const id = reader.byte();
-    found.push({ id, body: reader.bytes(reader.unsigned()) });
+/**
+ * Also limits memory and tables. The module must be valid, so that it cannot refer to what is added here, and may only import
+ * functions. Throws ModuleError.
+ */
+export function withLimits(module: Uint8Array, maxPages: number): Uint8Array<ArrayBuffer> {
+  const sections = new Sections(module);
+  const outline = outlineOf(sections);
+  limitSizes(sections, outline, maxPages);
+  const fuel = addGlobal(sections, outline, 0);
+  const length = unsigned(addGlobal(sections, outline, 0));
+  // An imported function would shift the indexes of all others.
+  const type = sections.append(sectionIds.type, [0x60, 0, 1, 0x7f]);
+  const table = sections.append(sectionIds.table, [0x70, 1, 1, 1]);
+  sections.export(refuelName, externalKinds.table, table);
+  if (sections.has(sectionIds.start)) {
+    sections.export(startName, externalKinds.function, sections.read(sectionIds.start).unsigned());
+    sections.remove(sectionIds.start);
   }
-  return found;
+  const refuel = [...constant(0), 0x11, ...unsigned(type), ...unsigned(table), 0x24, ...unsigned(fuel)];
+  const perLength = [0x23, ...length, ...constant(4), 0x76];
+  meterCode(sections, {
+    globals: fuel,
+    // A large function can do much between two steps.
+    step: (bytes) => Uint8Array.from(take(fuel, constant(1 + (bytes >> 8)), refuel)),
+    bulk: Uint8Array.of(0x24, ...length, ...take(fuel, perLength, refuel), 0x23, ...length),
+    grow: Uint8Array.from(take(fuel, constant(1000), refuel)),
+  });
+  return sections.bytes();
 }
 
-function bodyOf(all: readonly Section[], id: number): Uint8Array {
-  return all.find((section) => section.id === id)?.body ?? Uint8Array.of(0);
-}
-
-function appendTo(all: Section[], id: number, entry: readonly number[]): void {
-  const section = all.find((one) => one.id === id);
-  if (section !== undefined) {
-    const reader = new Reader(section.body);
-    const count = reader.count();
-    section.body = Buffer.concat([Uint8Array.from(unsigned(count + 1)), reader.rest(), Uint8Array.from(entry)]);
-    return;
+function limitSizes(sections: Sections, { memories, tables }: Outline, maxPages: number): void {
+  const [memory] = memories;
+  if (memory === undefined || memories.length > 1) throw new ModuleError('the module must define exactly one memory');
+  if (memory.initial > maxPages) {
+    const needed = Math.ceil((memory.initial * pageBytes) / 2 ** 20);
+    throw new ModuleError(`the module starts with ${needed} MiB of memory; raise \`maxMemoryMiB\``);
   }
-  const later = all.findIndex((one) => order.indexOf(one.id) > order.indexOf(id));
-  all.splice(later === -1 ? all.length : later, 0, { id, body: Uint8Array.of(1, ...entry) });
+  if (tables.length > maxTables || tables.some(({ initial }) => initial > maxTableEntries)) {
+    throw new ModuleError(`the module may have at most ${maxTables} tables of ${maxTableEntries} entries`);
+  }
+  const limited = ({ initial, maximum }: typeof memory, most: number): number[] => [
+    1,
+    ...unsigned(initial),
+    ...unsigned(Math.min(maximum, most)),
+  ];
+  sections.replace(sectionIds.memory, Uint8Array.of(1, ...limited(memory, maxPages)));
+  const entries = tables.flatMap((table) => [table.type, ...limited(table, maxTableEntries)]);
+  sections.replace(sectionIds.table, Uint8Array.of(tables.length, ...entries));
 }
 
-function meteredCode(body: Uint8Array, index: number): Uint8Array {
-  const [get, set] = [0x23, 0x24].map((code) => [code, ...unsigned(index)]) as [number[], number[]];
-  const take = Uint8Array.of(...get, 0x41, 0x01, 0x6b, ...set, ...get, 0x41, 0x00, 0x48, 0x04, 0x40, 0x00, 0x0b);
+/** Returns its index. */
+function addGlobal(sections: Sections, { imports }: Outline, initial: number): number {
+  const imported = imports.filter(({ type }) => type === 'global').length;
+  return imported + sections.append(sectionIds.global, [0x7f, 0x01, ...constant(initial), 0x0b]);
+}
+
+function constant(value: number): number[] {
+  return [0x41, ...signed(value)];
+}
+
+function take(counter: number, amount: readonly number[], whenEmpty: readonly number[]): number[] {
+  const index = unsigned(counter);
+  const isEmpty = [0x23, ...index, ...constant(0), 0x48];
+  return [0x23, ...index, ...amount, 0x6b, 0x24, ...index, ...isEmpty, 0x04, 0x40, ...whenEmpty, 0x0b];
+}
+
+function meterCode(sections: Sections, metering: Metering): void {
+  if (!sections.has(sectionIds.code)) return;
+  const reader = sections.read(sectionIds.code);
+  const functions = reader.list(() => meteredFunction(reader.bytes(reader.unsigned()), metering));
+  const parts = functions.flatMap((body) => [Uint8Array.from(unsigned(body.length)), body]);
+  sections.replace(sectionIds.code, Buffer.concat([Uint8Array.from(unsigned(functions.length)), ...parts]));
+}
+
+function meteredFunction(body: Uint8Array, { globals, step: stepFor, bulk, grow }: Metering): Uint8Array {
   const reader = new Reader(body);
-  const count = reader.count();
-  const parts: Uint8Array[] = [Uint8Array.from(unsigned(count))];
-  for (let i = 0; i < count; i++) {
-    const made = meteredFunction(reader.bytes(reader.unsigned()), take, index);
-    parts.push(Uint8Array.from(unsigned(made.length)), made);
+  let locals = 0;
+  for (let groups = reader.unsigned(); groups > 0; groups--) {
+    locals += reader.unsigned();
+    skipType(reader);
   }
-  return Buffer.concat(parts);
-}
-
-function meteredFunction(body: Uint8Array, take: Uint8Array, index: number): Uint8Array {
-  const reader = new Reader(body);
-  for (let groups = reader.count(); groups > 0; groups--) {
-    reader.unsigned();
-    reader.skipNumber();
-  }
-  const parts = [body.subarray(0, reader.at), take];
-  let start = reader.at;
+  const step = stepFor(body.length + locals);
+  const parts: Uint8Array[] = [];
+  let copied = 0;
+  const insert = (at: number, code: Uint8Array): void => {
+    parts.push(body.subarray(copied, at), code);
+    copied = at;
+  };
+  insert(reader.at, step);
   while (!reader.atEnd()) {
-    if (!reader.skipInstruction(index)) continue;
-    parts.push(body.subarray(start, reader.at), take);
-    start = reader.at;
+    const before = reader.at;
+    const instruction = skipInstruction(reader, globals);
+    if (instruction === 'loop') insert(reader.at, step);
+    else if (instruction === 'grow' && grow !== null) insert(before, grow);
+    else if (instruction === 'bulk') {
+      if (bulk === null) throw unsupported(0xfc);
+      insert(before, bulk);
+    }
   }
-  parts.push(body.subarray(start));
+  parts.push(body.subarray(copied));
   return Buffer.concat(parts);
-}
-
-/** Numbers that follow an instruction, by the first and last instruction that have as many. All others have none. */
-const numbersAfter: readonly (readonly [first: number, last: number, count: number])[] = [
-  [0x00, 0x01, 0],
-  [0x02, 0x04, 1],
-  [0x05, 0x05, 0],
-  [0x0b, 0x0b, 0],
-  [0x0c, 0x0d, 1],
-  [0x0f, 0x0f, 0],
-  [0x10, 0x10, 1],
-  [0x11, 0x11, 2],
-  [0x12, 0x12, 1],
-  [0x13, 0x13, 2],
-  [0x1a, 0x1b, 0],
-  [0x20, 0x22, 1],
-  [0x25, 0x26, 1],
-  [0x3f, 0x42, 1],
-  [0x45, 0xc4, 0],
-  [0xd0, 0xd0, 1],
-  [0xd1, 0xd1, 0],
-  [0xd2, 0xd2, 1],
-];
-const numbersOf = new Int8Array(256).fill(-1);
-for (const [first, last, count] of numbersAfter) numbersOf.fill(count, first, last + 1);
-
-class Reader {
-  at: number;
-  private readonly data: Uint8Array;
-
-  constructor(data: Uint8Array, at = 0) {
-    this.data = data;
-    this.at = at;
-  }
-
-  atEnd(): boolean {
-    return this.at >= this.data.length;
-  }
-
-  byte(): number {
-    const value = this.data[this.at++];
-    if (value === undefined) throw new ModuleError('the module is incomplete');
-    return value;
-  }
-
-  bytes(length: number): Uint8Array {
-    if (this.at + length > this.data.length) throw new ModuleError('the module is incomplete');
-    this.at += length;
-    return this.data.subarray(this.at - length, this.at);
-  }
-
-  rest(): Uint8Array {
-    return this.data.subarray(this.at);
-  }
-
-  unsigned(): number {
-    let value = 0;
-    for (let factor = 1; ; factor *= 128) {
-      const byte = this.byte();
-      value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return value;
-      if (factor > 2 ** 28) throw new ModuleError('the module has a number that is too long');
-    }
-  }
-
-  count(): number {
-    return this.unsigned();
-  }
-
-  skipNumber(): void {
-    while (this.byte() >= 0x80);
-  }
-
-  importedGlobals(): number {
-    let globals = 0;
-    for (let count = this.count(); count > 0; count--) {
-      this.bytes(this.unsigned());
-      this.bytes(this.unsigned());
-      const kind = this.byte();
-      if (kind === 0x00) this.skipNumber();
-      else if (kind === 0x01 || kind === 0x02) this.skipLimits(kind === 0x01);
-      else if (kind === 0x03) {
-        globals++;
-        this.bytes(2);
-      } else throw new ModuleError(`the module imports something of an unknown kind (${kind})`);
-    }
-    return globals;
-  }
-
-  /** Skips the limits of a memory, or of a table, whose type comes first. */
-  private skipLimits(isTable: boolean): void {
-    if (isTable) this.byte();
-    const flags = this.byte();
-    this.skipNumber();
-    if ((flags & 1) === 1) this.skipNumber();
-  }
-
-  /** True after the beginning of a loop. The module itself has `globals` of them. */
-  skipInstruction(globals: number): boolean {
-    const code = this.byte();
-    if (code === 0x23 || code === 0x24) {
-      // It would be the counter.
-      if (this.unsigned() >= globals) throw new ModuleError('the module uses a global variable that it does not have');
-      return false;
-    }
-    const numbers = numbersOf[code] ?? -1;
-    if (numbers >= 0) {
-      for (let i = 0; i < numbers; i++) this.skipNumber();
-      return code === 0x03;
-    }
-    if (code >= 0x28 && code <= 0x3e) {
-      // Alignment, perhaps the number of a memory, and offset.
-      if ((this.unsigned() & 0x40) !== 0) this.skipNumber();
-      this.skipNumber();
-    } else if (code === 0x0e) for (let i = this.unsigned() + 1; i > 0; i--) this.skipNumber();
-    else if (code === 0x43) this.bytes(4);
-    else if (code === 0x44) this.bytes(8);
-    // Conversions of numbers. The others behind this prefix fill memory, at any length for one step.
-    else if (code !== 0xfc || this.unsigned() > 7) {
-      throw new ModuleError(`the module has an instruction that is not supported (0x${code.toString(16)})`);
-    }
-    return false;
-  }
-}
-
-function unsigned(value: number): number[] {
-  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(Math.floor(value / 0x80))];
-}
-
-function signed(value: number): number[] {
-  return value < 0x40 ? [value] : [(value & 0x7f) | 0x80, ...signed(Math.floor(value / 0x80))];
 }

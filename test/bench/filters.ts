@@ -47,7 +47,11 @@ const policy = { kind: 'OPAFilter', includedHeaders: 'X-User', policy: { valueFr
 
 const ownModule = join(import.meta.dirname, '../../config/samples/filters/custom.ts');
 const own = { kind: 'Custom', module: 'own.ts', spec: { oldest: 3 } };
+const headerModule = join(import.meta.dirname, '../../config/samples/cookbook/wasm/headers.wasm');
+/** Reads a header and sets two. */
+const wasm = { kind: 'WasmHost', code: 'headers.wasm', parameters: { headerName: 'X-From', headerValue: 'gateway' } };
 const values = {
+  'File/headers.wasm': readFileSync(headerModule, 'base64'),
   'File/bundle': bundle.toString('base64'),
   'File/own.ts': readFileSync(ownModule, 'base64'),
 };
@@ -94,6 +98,11 @@ export async function measureFilters(): Promise<FilterFigures[]> {
     { what: 'default headers and checks of the class nginx', bar: 3, micros: await measureAnnotations({}, true) },
     { what: 'decision of a policy', bar: 15, micros: await measure([policy], () => ['X-User', 'ada']) },
     { what: 'custom filter of ten lines', bar: 1, micros: await measure([own], () => ['User-Agent', 'shop-app/4']) },
+    {
+      what: 'WebAssembly filter that reads a header and sets two',
+      bar: 5,
+      micros: await measure([wasm], (i) => ['X-User', `user${i}`]),
+    },
   ];
 }
 

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startMirror } from '#test/support/mirror.ts';
@@ -28,7 +28,11 @@ beforeAll(async () => {
     ]),
   );
   const users = readFileSync(path.join(folder, 'credentials.htpasswd'), 'utf8');
-  world = rest.use(await startWorld({ manifests: { ...manifests, 'credentials.htpasswd': users }, via: 'in-process' }));
+  const modules = globSync('wasm/*.wasm', { cwd: folder }).map(
+    (name) => [name, readFileSync(path.join(folder, name))] as const,
+  );
+  const files = { ...manifests, ...Object.fromEntries(modules), 'credentials.htpasswd': users };
+  world = rest.use(await startWorld({ manifests: files, via: 'in-process' }));
 });
 
 afterAll(() => rest.disposeAsync());

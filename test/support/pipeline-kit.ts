@@ -15,6 +15,8 @@ import {
 } from '#proxy/pipeline/filter.ts';
 import { type PipelineKit, buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { TableRequest } from '#proxy/contract/shared-data.ts';
+import { DataStores } from '#proxy/shared-data/stores.ts';
 import { allowAll } from '#proxy/upstream/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
@@ -81,6 +83,20 @@ export class TestKit implements PipelineKit {
     }
     return block;
   };
+
+  readonly stores = new DataStores({
+    proxy: 'test',
+    isShared: true,
+    now: () => this.now(),
+    wallClock: () => this.now(),
+  });
+  readonly openTable = (request: TableRequest): Promise<SharedArrayBuffer> => {
+    const table = this.stores.open(request);
+    return typeof table === 'string' ? Promise.reject(new Error(table)) : Promise.resolve(table);
+  };
+  /** What users' code has logged, as `level text`. */
+  readonly logged: string[] = [];
+  readonly log: NonNullable<PipelineKit['log']> = (level, { text }) => void this.logged.push(`${level} ${text}`);
 
   upstream(name: string): Upstream {
     const upstream = this.upstreams.get(name);

@@ -27,7 +27,7 @@ import { portStep, reservePort } from './ports.ts';
 export type Via = 'stream' | 'in-process';
 
 export interface WorldOptions {
-  readonly manifests: Readonly<Record<string, string>>;
+  readonly manifests: Readonly<Record<string, string | Uint8Array>>;
   /** Proxy n listens on the objects' ports + 10,000·n, n from 0. */
   readonly proxies?: number;
   readonly threads?: 0 | 1 | 2;
@@ -195,7 +195,7 @@ export class World implements AsyncDisposable {
   }
 
   /** Writes the file as an editor does; resolves when every proxy has answered for what it changed. */
-  async write(name: string, text: string): Promise<void> {
+  async write(name: string, text: string | Uint8Array): Promise<void> {
     await this.change(() => this.put(name, text));
   }
 
@@ -204,10 +204,12 @@ export class World implements AsyncDisposable {
   }
 
   /** Writes without waiting for anything. */
-  put(name: string, text: string): void {
-    const temporary = path.join(this.manifests, `.${name}.new`);
+  put(name: string, text: string | Uint8Array): void {
+    const file = path.join(this.manifests, name);
+    const temporary = path.join(path.dirname(file), `.${path.basename(file)}.new`);
+    if (name.includes('/')) mkdirSync(path.dirname(file), { recursive: true });
     writeFileSync(temporary, text);
-    renameSync(temporary, path.join(this.manifests, name));
+    renameSync(temporary, file);
   }
 
   /** Waits until every proxy has acknowledged or rejected all compiled changes, and status reflects that. */

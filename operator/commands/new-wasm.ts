@@ -1,0 +1,74 @@
+// The files of `easegress new wasm NAME`: an AssemblyScript project with a filter that works, a manifest that uses it, and a test
+// that sends it a request through a real gateway.
+
+import { testText } from './new-filter.ts';
+import { bindingsText } from './new-wasm-bindings.ts';
+
+/** The version that the tests build this project with. */
+export const assemblyScriptVersion = '0.28.20';
+
+export function wasmFiles(name: string): Readonly<Record<string, string>> {
+  const packageJson = {
+    name,
+    private: true,
+    type: 'module',
+    scripts: {
+      build: `asc assembly/index.ts --optimize --outFile ${name}.wasm`,
+      start: `npm run build && easegress run -f ${name}.yaml`,
+      test: 'npm run build && node --test',
+    },
+    devDependencies: { assemblyscript: `^${assemblyScriptVersion}` },
+  };
+  const tsconfig = { extends: 'assemblyscript/std/assembly.json', include: ['*.ts'] };
+  return {
+    'assembly/index.ts': moduleText,
+    'assembly/easegress.ts': bindingsText,
+    'assembly/tsconfig.json': `${JSON.stringify(tsconfig, null, 2)}\n`,
+    [`${name}.yaml`]: manifestText.replaceAll('NAME', name),
+    [`${name}.test.js`]: testText.replaceAll('NAME', name),
+    'package.json': `${JSON.stringify(packageJson, null, 2)}\n`,
+    '.gitignore': 'node_modules/\n*.wasm\n',
+  };
+}
+
+const bindings = "'./easegress'";
+
+const moduleText = `// While \`npm start\` runs, \`npm run build\` replaces the module for the next request.
+
+import { parameter, request, response } from ${bindings};
+export { wasm_alloc, wasm_free, wasm_init } from ${bindings};
+
+/** 0 goes on to the next filter. 1 to 9 are the results wasmResult1 to wasmResult9, which end the flow or jump. */
+export function wasm_run(): i32 {
+  const name = request.header('X-Name');
+  response.setHeader('Content-Type', 'text/plain; charset=utf-8');
+  response.setText(parameter('greeting', 'Hello') + ' ' + (name == '' ? 'world' : name));
+  return 0;
+}
+`;
+
+const manifestText = `apiVersion: easegress.megaease.com/v1alpha1
+kind: HTTPServer
+metadata:
+  name: NAME
+spec:
+  port: 8080
+  rules:
+    - paths:
+        - pathPrefix: /
+          backend: NAME
+---
+apiVersion: easegress.megaease.com/v1alpha1
+kind: Pipeline
+metadata:
+  name: NAME
+spec:
+  filters:
+    - name: NAME
+      kind: WasmHost
+      # In a cluster, run \`kubectl create configmap NAME --from-file=NAME.wasm\` and write
+      #   code: { valueFrom: { configMapKeyRef: { name: NAME, key: NAME.wasm } } }
+      code: NAME.wasm
+      parameters:
+        greeting: Good morning
+`;

@@ -1,0 +1,91 @@
+// `easegress wasm list-data`, `apply-data` and `delete-data`: the shared data of a WasmHost filter, through the debug port of a
+// proxy. That proxy passes changes on to all others.
+
+import { readFile } from 'node:fs/promises';
+import { z } from 'zod';
+import { decodeText } from '#operator/sources/text.ts';
+import { readYaml, writeYaml } from '#operator/sources/yaml.ts';
+import { dataPage } from '#proxy/contract/shared-data.ts';
+import { readSettings, SettingsError } from '#proxy/process/flags.ts';
+import { flagsOf, sorted } from './arguments.ts';
+import { debugUrl } from './read-debug.ts';
+import type { Terminal } from './terminal.ts';
+
+export const wasmSettings = z.strictObject({
+  namespace: z.string().default('default').describe('namespace of the pipeline (-n)'),
+  debug: z.string().default('').describe('debug port of a proxy or of `easegress run`, such as 127.0.0.1:9091'),
+});
+
+type Query = Readonly<Record<string, string>>;
+
+const actions = ['list-data', 'apply-data', 'delete-data'];
+const timeoutMs = 10_000;
+const fileValues = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()]));
+
+export async function wasmCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
+  const { several, words, rest } = sorted(argv, ['--files'], flagsOf(wasmSettings));
+  const { namespace, debug } = readSettings(wasmSettings, rest, terminal.env);
+  const [action = '', pipeline, filter, ...pairs] = words;
+  const files = several.get('--files') ?? [];
+  const hasValues = pairs.length + files.length > 0;
+  if (
+    !actions.includes(action) ||
+    pipeline === undefined ||
+    filter === undefined ||
+    hasValues !== (action === 'apply-data')
+  ) {
+    throw new SettingsError(
+      'use list-data PIPELINE FILTER, apply-data PIPELINE FILTER KEY=VALUE, or delete-data PIPELINE FILTER',
+    );
+  }
+  if (debug === '')
+    throw new SettingsError('--debug is missing; use the --debug-port of a proxy, such as --debug 9091');
+  const owner = { pipeline: `${namespace}/${pipeline}`, filter };
+  if (action === 'list-data') {
+    const data = Object.entries(await ask(debug, 'data', owner)).toSorted(([a], [b]) => (a < b ? -1 : 1));
+    terminal.out(writeYaml(Object.fromEntries(data)));
+  } else if (action === 'delete-data') {
+    await ask(debug, 'delete-data', owner);
+    terminal.out('deleted all keys\n');
+  } else {
+    const values = [...(await Promise.all(files.map(valuesIn))).flat(), ...pairs.map(pairOf)];
+    for (const [key, value] of values) await ask(debug, 'put-data', { ...owner, key, value });
+    terminal.out(`set ${values.length} ${values.length === 1 ? 'key' : 'keys'}\n`);
+  }
+  return 0;
+}
+
+function pairOf(text: string): [string, string] {
+  const equals = text.indexOf('=');
+  if (equals === -1) throw new SettingsError(`${text} has no value; write KEY=VALUE`);
+  return [text.slice(0, equals), text.slice(equals + 1)];
+}
+
+async function valuesIn(file: string): Promise<[string, string][]> {
+  const decoded = decodeText(await readFile(file));
+  const [document] = 'text' in decoded ? readYaml(decoded.text).documents : [];
+  const { data } = fileValues.safeParse(document?.value);
+  if (data === undefined)
+    throw new SettingsError(`${file} must be YAML or JSON with keys and values, such as \`counter: 100\``);
+  return Object.entries(data).map(([key, value]) => [key, String(value)]);
+}
+
+async function ask(address: string, page: string, query: Query): Promise<Query> {
+  const url = URL.parse(`/debug/${page}?${new URLSearchParams(query).toString()}`, debugUrl(address));
+  if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
+  const method = page === 'data' ? 'GET' : 'POST';
+  const response = await fetch(url, { method, signal: AbortSignal.timeout(timeoutMs) }).catch((error: Error) => {
+    const { message } = error.cause instanceof Error ? error.cause : error;
+    throw new Error(`${url.host} did not answer (${message}); use the --debug-port of a proxy`, { cause: error });
+  });
+  if (response.status === 431)
+    throw new Error(`the value of ${query['key']} is too long for this command; shorten it to 4 KiB`);
+  const { data: answer } = dataPage.safeParse(await response.json().catch(() => null));
+  if (answer === undefined) {
+    throw new Error(
+      `${url.host} has no shared data (status ${response.status}); use the debug port of a proxy, not of an operator`,
+    );
+  }
+  if ('error' in answer) throw new Error(answer.error);
+  return answer.data;
+}

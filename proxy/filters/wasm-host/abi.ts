@@ -1,0 +1,155 @@
+// What a module must export and may import (the ABI of Easegress), and the check of a module against it. The operator runs the
+// check too, so a wrong module is reported when it is applied.
+
+import { gunzipSync } from 'node:zlib';
+import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
+import { nearest } from '#proxy/primitives/nearest.ts';
+import { ModuleError, Sections } from '#proxy/wasm/binary.ts';
+import { engine } from '#proxy/wasm/engine.ts';
+import { type External, type Outline, outlineOf } from '#proxy/wasm/outline.ts';
+import { isToolchainImport } from '#proxy/wasm/toolchain-imports.ts';
+
+export const maxModuleBytes = 16 * 1024 * 1024;
+export const hostModule = 'easegress.';
+
+const [gets, sets, looksUp, setsPair] = ['() -> i32', '(i32)', '(i32) -> i32', '(i32, i32)'];
+
+export const hostSignatures = {
+  host_req_get_real_ip: gets,
+  host_req_get_scheme: gets,
+  host_req_get_proto: gets,
+  host_req_get_method: gets,
+  host_req_set_method: sets,
+  host_req_get_host: gets,
+  host_req_set_host: sets,
+  host_req_get_path: gets,
+  host_req_get_escaped_path: gets,
+  host_req_set_path: sets,
+  host_req_get_query: gets,
+  host_req_set_query: sets,
+  host_req_get_fragment: gets,
+  host_req_get_header: looksUp,
+  host_req_get_all_header: gets,
+  host_req_set_header: setsPair,
+  host_req_set_all_header: sets,
+  host_req_add_header: setsPair,
+  host_req_del_header: sets,
+  host_req_get_cookie: looksUp,
+  host_req_get_all_cookie: gets,
+  host_req_add_cookie: sets,
+  // Some versions of the AssemblyScript SDK import host_resp_set_cookie under this name.
+  host_req_set_cookie: sets,
+  host_req_get_body: gets,
+  host_req_set_body: sets,
+  host_resp_get_status_code: gets,
+  host_resp_set_status_code: sets,
+  host_resp_get_header: looksUp,
+  host_resp_get_all_header: gets,
+  host_resp_set_header: setsPair,
+  host_resp_set_all_header: sets,
+  host_resp_add_header: setsPair,
+  host_resp_del_header: sets,
+  host_resp_set_cookie: sets,
+  host_resp_get_body: gets,
+  host_resp_set_body: sets,
+  host_cluster_get_binary: looksUp,
+  host_cluster_put_binary: setsPair,
+  host_cluster_get_string: looksUp,
+  host_cluster_put_string: setsPair,
+  host_cluster_get_integer: '(i32) -> i64',
+  host_cluster_put_integer: '(i32, i64)',
+  host_cluster_add_integer: '(i32, i64) -> i64',
+  host_cluster_get_float: '(i32) -> f64',
+  host_cluster_put_float: '(i32, f64)',
+  host_cluster_add_float: '(i32, f64) -> f64',
+  host_cluster_count_key: looksUp,
+  host_add_tag: sets,
+  host_log: setsPair,
+  host_get_unix_time_in_ms: '() -> i64',
+  host_rand: '() -> f64',
+} as const;
+export type HostName = keyof typeof hostSignatures;
+
+const requiredExports = { memory: 'memory', wasm_run: gets, wasm_alloc: looksUp, wasm_free: sets };
+const allExports: Readonly<Record<string, string>> = { ...requiredExports, wasm_init: sets, _initialize: '()' };
+
+export interface CheckedModule {
+  readonly binary: Uint8Array;
+  readonly outline: Outline;
+}
+
+/** `stored` is a module, as it is or in gzip or base64. `digest` is that of `stored`, or empty. Throws ModuleError. */
+export function checkModule(stored: Buffer, digest = ''): CheckedModule {
+  if (digest !== '' && sha256Hex(stored) !== hexOf(digest)) {
+    const found = `the module has the digest sha256:${sha256Hex(stored)}, but \`digest\` is sha256:${hexOf(digest)}`;
+    throw new ModuleError(`${found}; check that it is the module you meant, then correct \`code\` or \`digest\``);
+  }
+  const binary = unpacked(stored);
+  if (!engine.validate(binary)) throw new ModuleError('the module is damaged or incomplete; build or copy it again');
+  const outline = outlineOf(new Sections(binary));
+  checkExports(outline.exports);
+  for (const one of outline.imports) checkImport(one);
+  return { binary, outline };
+}
+
+export function hexOf(digest: string): string {
+  return digest.slice(-64).toLowerCase();
+}
+
+/** Whether the text is base64 of a module, or of something in gzip. */
+export function isEncodedModule(text: string): boolean {
+  return /^\s*(?:AGFzbQ|H4sI)/.test(text);
+}
+
+function unpacked(stored: Buffer): Buffer {
+  let bytes = isEncodedModule(stored.toString('latin1', 0, 64)) ? Buffer.from(stored.toString(), 'base64') : stored;
+  if (bytes[0] === 0x1f && bytes[1] === 0x8b) {
+    try {
+      bytes = gunzipSync(bytes, { maxOutputLength: maxModuleBytes });
+    } catch (error) {
+      throw new ModuleError(`the gzip data is damaged or has more than ${maxModuleBytes / 2 ** 20} MiB`, {
+        cause: error,
+      });
+    }
+  }
+  if (bytes.toString('latin1', 0, 4) !== '\0asm') {
+    throw new ModuleError('it is not a WebAssembly module; use the .wasm file that the compiler wrote');
+  }
+  if (bytes[4] !== 1)
+    throw new ModuleError('it is not a core module; build it for wasm32-wasip1 or wasm32-unknown-unknown');
+  return bytes;
+}
+
+function checkExports(exports: readonly External[]): void {
+  const names = new Set(exports.map(({ name }) => name));
+  if ([...names].some((name) => name.startsWith('proxy_abi_version'))) {
+    throw new ModuleError(
+      'the module is built for proxy-wasm, which is not supported; port it to the ABI of Easegress',
+    );
+  }
+  const missing = Object.keys(requiredExports).filter((name) => !names.has(name));
+  if (missing.length > 0) {
+    const list = missing.map((name) => `\`${name}\``).join(', ');
+    throw new ModuleError(`the module does not export ${list}; add the exports, as \`easegress new wasm NAME\` shows`);
+  }
+  for (const { name, type } of exports) {
+    if (Object.hasOwn(allExports, name) && type !== allExports[name]) {
+      throw new ModuleError(`the export \`${name}\` is ${type.slice(0, 80)}; declare it as ${allExports[name]}`);
+    }
+  }
+}
+
+function checkImport({ name, type }: External): void {
+  if (isToolchainImport(name) && type.startsWith('(')) return;
+  const own = name.startsWith(hostModule) ? name.slice(hostModule.length) : '';
+  if (!Object.hasOwn(hostSignatures, own)) {
+    const known = Object.keys(hostSignatures).map((one) => hostModule + one);
+    const near = nearest(name, known);
+    const remedy =
+      near === null ? 'it can import functions of `easegress` and of WASI preview 1' : `did you mean \`${near}\`?`;
+    throw new ModuleError(`the module imports ${JSON.stringify(name.slice(0, 80))}, which does not exist; ${remedy}`);
+  }
+  const expected = hostSignatures[own as HostName];
+  if (type !== expected)
+    throw new ModuleError(`the import \`${own}\` is ${type.slice(0, 80)}; declare it as ${expected}`);
+}

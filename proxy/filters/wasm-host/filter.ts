@@ -1,0 +1,215 @@
+// WasmHost: runs a WebAssembly module for each request, in the data thread.
+//
+//   buffer the bodies that it can ask for ─▶ take a slot ─▶ wasm_run ─▶ result
+//
+// A module from a URL is fetched in the background. Until it is there, the filter's previous module runs.
+
+import type { LiveState } from '#proxy/contract/live-state.ts';
+import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
+import type { Background } from '#proxy/pipeline/background.ts';
+import {
+  defineFilter,
+  type FilterInstance,
+  type FilterScope,
+  type PipelineRequest,
+  type PipelineResponse,
+  type RequestContext,
+} from '#proxy/pipeline/filter.ts';
+import { type ResultOrToken, withRequestBody, withResponseBody } from '#proxy/pipeline/later.ts';
+import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { canonicalJson } from '#proxy/primitives/canonical.ts';
+import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
+import { withoutSecrets } from '#proxy/primitives/redact.ts';
+import { DataTable } from '#proxy/shared-data/table.ts';
+import { TimeLimitError } from '#proxy/wasm/time-limit.ts';
+import { hostModule, maxModuleBytes } from './abi.ts';
+import type { Run } from './host-functions.ts';
+import { type LoadedModule, loadedModule, loadModule, type ModuleUse } from './load-module.ts';
+import { Program } from './program.ts';
+import { RunSlots } from './run-slots.ts';
+import { isUrl, moduleResults, sourceOf, wasmHostSchema, type WasmHostSpec } from './schema.ts';
+
+export const wasmHost = defineFilter({
+  schema: wasmHostSchema,
+  async create(spec, scope) {
+    const { code, digest, maxMemoryMiB } = spec;
+    const use = { tenant: scope.tenant, maxMemoryMiB, digest };
+    const loaded = isUrl(code) ? loadedModule(use) : await loadModule(storedModule(spec, scope), use);
+    const source =
+      loaded === undefined ? download(spec, scope, use) : { program: await programOf(loaded, spec, scope) };
+    return new WasmHost(source, spec, scope);
+  },
+});
+
+interface ProgramSource {
+  readonly program: Program | null;
+  /** Why the last download failed. */
+  readonly fault?: string;
+}
+
+function storedModule({ code }: WasmHostSpec, scope: FilterScope): Buffer {
+  const valueFrom = sourceOf(code);
+  return valueFrom === null ? Buffer.from(scope.value(code), 'base64') : scope.bytes({ valueFrom });
+}
+
+async function programOf(loaded: LoadedModule, spec: WasmHostSpec, scope: FilterScope): Promise<Program> {
+  const { version = '', values = {} } = spec.sharedData ?? {};
+  const sharesData = loaded.imports.some((name) => name.startsWith(`${hostModule}host_cluster_`));
+  return new Program(loaded, spec, scope, sharesData ? new DataTable(await scope.sharedData(version, values)) : null);
+}
+
+function download(spec: WasmHostSpec, scope: FilterScope, use: ModuleUse): ProgramSource {
+  const url = scope.value(spec.code);
+  let fault = '';
+  const fetch = async (signal: AbortSignal): Promise<Program> => {
+    try {
+      const stored = await scope.outbound.download(url, { maxBytes: maxModuleBytes, signal });
+      return await programOf(await loadModule(stored, use), spec, scope);
+    } catch (error) {
+      fault = withoutSecrets(messageOf(error));
+      throw error;
+    }
+  };
+  // The key is logged, and the query may have a token.
+  const key = `${url.split('?')[0]}#${shortDigest(canonicalJson(spec))}`;
+  const background: Background<Program> = scope.background(key, fetch);
+  return {
+    get program() {
+      return background.value;
+    },
+    get fault() {
+      return fault;
+    },
+  };
+}
+
+const results = ['', ...moduleResults];
+const slotPatienceMs = 5000;
+
+class WasmHost implements FilterInstance {
+  private readonly source: ProgramSource;
+  private readonly scope: FilterScope;
+  private readonly slots: RunSlots;
+  private readonly trouble: (error: unknown) => void;
+  private former: Program | null = null;
+
+  constructor(source: ProgramSource, spec: WasmHostSpec, scope: FilterScope) {
+    this.source = source;
+    this.scope = scope;
+    this.slots = new RunSlots(spec.maxConcurrency, scope);
+    this.trouble = scope.trouble('module', 'a WebAssembly module failed');
+  }
+
+  inherit(previous: FilterInstance): void {
+    if (this.source.program === null && previous instanceof WasmHost) this.former = previous.program();
+  }
+
+  handle(ctx: RequestContext): ResultOrToken {
+    const program = this.program();
+    if (program === null) return this.unavailable(ctx, 'the module has not been fetched yet');
+    const run: Run = { ctx, requestBody: null, responseBody: null, headerBytes: 0, tags: 0 };
+    if (!program.readsRequestBody || !isBuffered(ctx.request)) return this.withResponse(program, run);
+    return withRequestBody(ctx, (error, data) => {
+      run.requestBody = data;
+      return error === null ? this.withResponse(program, run) : this.fail(ctx, error.status, error.message);
+    });
+  }
+
+  *states(): Iterable<LiveState> {
+    const common = { kind: 'module', subject: `the module of filter ${this.scope.name}`, degraded: true };
+    const program = this.program();
+    if (this.source.program === null) {
+      const reason = this.source.fault || 'it is being fetched';
+      yield { ...common, state: program === null ? 'missing' : 'outdated', reason };
+    }
+    const forMs = program?.pauseMs ?? 0;
+    if (forMs > 0) yield { ...common, state: 'paused', reason: pauseReason, forMs };
+  }
+
+  private program(): Program | null {
+    const { program } = this.source;
+    if (program !== null) this.former = null;
+    return program ?? this.former;
+  }
+
+  private withResponse(program: Program, run: Run): ResultOrToken {
+    const { ctx } = run;
+    if (!program.readsResponseBody || !isBuffered(ctx.response)) return this.inSlot(program, run);
+    return withResponseBody(ctx, (error, data) => {
+      run.responseBody = data;
+      return error === null ? this.inSlot(program, run) : this.fail(ctx, error.status, error.message);
+    });
+  }
+
+  private inSlot(program: Program, run: Run): ResultOrToken {
+    if (this.slots.take(true)) return this.runAndRelease(program, run);
+    const { scope } = this;
+    const deadline = scope.now() + slotPatienceMs;
+    const token = run.ctx.defer();
+    const retry = (): void => {
+      if (run.ctx.aborted !== null) return;
+      if (this.slots.take(false)) token.complete(this.runAndRelease(program, run));
+      else if (scope.now() < deadline) scope.timer(1, retry);
+      else token.complete(this.unavailable(run.ctx, 'too many requests wait for `maxConcurrency`'));
+    };
+    scope.timer(1, retry);
+    return token;
+  }
+
+  private runAndRelease(program: Program, run: Run): string {
+    try {
+      return this.run(program, run);
+    } finally {
+      this.slots.release();
+    }
+  }
+
+  private run(program: Program, run: Run): string {
+    const { ctx } = run;
+    if (program.pauseMs > 0) return this.unavailable(ctx, `the module is paused: ${pauseReason}`);
+    try {
+      program.prepare();
+    } catch (error) {
+      this.trouble(error);
+      return this.unavailable(ctx, messageOf(error));
+    }
+    if (ctx.response === null) answerWith(ctx, 200);
+    this.scope.count('runs');
+    try {
+      const code = program.execute(run);
+      const result = results[code];
+      if (result === undefined) throw new Error(`\`wasm_run\` returned ${code}, which is not from 0 to 9`);
+      return result;
+    } catch (error) {
+      if (error instanceof TimeLimitError) this.scope.count('timeouts');
+      this.trouble(error);
+      return this.fail(ctx, 500, `the module failed: ${messageOf(error)}`);
+    }
+  }
+
+  private fail(ctx: RequestContext, status: number, reason: string): string {
+    this.scope.count('errors');
+    reject(ctx, rejection(this.scope, status, reason));
+    return 'wasmError';
+  }
+
+  private unavailable(ctx: RequestContext, reason: string): string {
+    this.scope.count('unavailable');
+    reject(ctx, rejection(this.scope, 503, reason));
+    return 'outOfVM';
+  }
+}
+
+const pauseReason = 'its failures have taken too much time from other requests';
+const streamType = /^\s*(?:text\/event-stream|application\/grpc)/i;
+
+/** Modules of some SDKs import every function, so bodies that could never be buffered are left to stream. */
+function isBuffered(message: PipelineRequest | PipelineResponse | null): boolean {
+  if (message === null || message.body === null || message.body.length > maxWholeBody) return false;
+  if ('status' in message && message.status === 101) return false;
+  return !streamType.test(message.headers.get('content-type') ?? '');
+}
+
+function messageOf(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).slice(0, 1000);
+}

@@ -1,0 +1,200 @@
+// A module that runs in one data thread. Runs are synchronous, so a thread needs one instance. It is replaced after a failure,
+// and before a leak can fill its memory.
+//
+// Failed runs and new instances take time from all other requests of the thread. Beyond a tenth of it, the program pauses.
+
+import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { durationMs } from '#proxy/primitives/duration.ts';
+import type { DataTable } from '#proxy/shared-data/table.ts';
+import { engine, type Memory, type Table } from '#proxy/wasm/engine.ts';
+import { refuelName, startName } from '#proxy/wasm/fuel.ts';
+import { TimeLimit } from '#proxy/wasm/time-limit.ts';
+import { type HostFunction, toolchainImport } from '#proxy/wasm/toolchain-imports.ts';
+import { hostModule, type HostName } from './abi.ts';
+import { GuestMemory } from './guest-memory.ts';
+import { type Host, hostFunctions, type Run } from './host-functions.ts';
+import type { LoadedModule } from './load-module.ts';
+import { maxTimeoutMs, type WasmHostSpec } from './schema.ts';
+
+/** checkModule() has verified the types. */
+interface Exports {
+  readonly memory: Memory;
+  readonly wasm_run: () => number;
+  readonly wasm_alloc: (size: number) => number;
+  readonly wasm_init?: (parameters: number) => void;
+  readonly _initialize?: () => void;
+  readonly [startName]?: () => void;
+  readonly [refuelName]: Table;
+}
+
+interface Instance {
+  readonly run: () => number;
+  readonly memory: GuestMemory;
+  /** It is replaced when its memory is larger. */
+  retireBytes: number;
+}
+
+type ProgramScope = Pick<FilterScope, 'count' | 'log' | 'now' | 'random'>;
+
+const startMs = 1000;
+const lostShare = 0.1;
+const levels = ['debug', 'info', 'warn', 'error'] as const;
+const logLimits = { linesPerSecond: 100, characters: 4096 } as const;
+
+export class Program implements Host {
+  readonly readsRequestBody: boolean;
+  readonly readsResponseBody: boolean;
+  private readonly loaded: LoadedModule;
+  private readonly scope: ProgramScope;
+  private readonly data: DataTable | null;
+  private readonly parameters: readonly string[];
+  private readonly timeoutMs: number;
+  private readonly maxBytes: number;
+  private readonly limit = new TimeLimit();
+  private readonly imports: object;
+  private instance: Instance | null = null;
+  private current: Run | null = null;
+  /** When the time that was lost will have been made up for. */
+  private settledAt = 0;
+  private logSecond = 0;
+  private logLines = 0;
+
+  /** Throws if the module fails to start. */
+  constructor(loaded: LoadedModule, spec: WasmHostSpec, scope: ProgramScope, data: DataTable | null) {
+    this.loaded = loaded;
+    this.scope = scope;
+    this.data = data;
+    this.readsRequestBody = spec.readBody && loaded.imports.includes(`${hostModule}host_req_get_body`);
+    this.readsResponseBody = spec.readBody && loaded.imports.includes(`${hostModule}host_resp_get_body`);
+    this.parameters = Object.entries(spec.parameters).flatMap((pair) =>
+      pair.map((one) => Buffer.from(one).toString('latin1')),
+    );
+    this.timeoutMs = Math.min(durationMs(spec.timeout) || maxTimeoutMs, maxTimeoutMs);
+    this.maxBytes = spec.maxMemoryMiB * 2 ** 20;
+    this.imports = this.link();
+    this.start();
+  }
+
+  get memory(): GuestMemory {
+    return (this.instance as Instance).memory;
+  }
+
+  get run(): Run {
+    if (this.current === null) throw new Error('it used the request or the response outside `wasm_run`');
+    return this.current;
+  }
+
+  get table(): DataTable {
+    // Modules that import such functions have one.
+    return this.data as DataTable;
+  }
+
+  /** How much longer it pauses, or 0. It may lose three timeouts in a row. */
+  get pauseMs(): number {
+    if (this.settledAt === 0) return 0;
+    const owedMs = this.settledAt - this.scope.now();
+    if (owedMs <= 0) this.settledAt = 0;
+    return Math.max(0, owedMs - Math.max(this.timeoutMs * 2, 200) / lostShare);
+  }
+
+  /** Starts an instance if there is none. Throws if that fails. */
+  prepare(): void {
+    if (this.instance !== null) return;
+    try {
+      this.start();
+    } finally {
+      this.lose(this.limit.usedMs);
+    }
+  }
+
+  /** Returns what `wasm_run` returns, or throws. Call prepare() first. */
+  execute(run: Run): number {
+    const instance = this.instance as Instance;
+    this.current = run;
+    this.limit.start(this.timeoutMs);
+    try {
+      const result = instance.run();
+      if (instance.memory.bytes.length > instance.retireBytes) this.instance = null;
+      return result;
+    } catch (error) {
+      this.lose(this.limit.usedMs);
+      throw this.explained(error);
+    } finally {
+      this.current = null;
+    }
+  }
+
+  log(level: number, text: string): void {
+    const second = Math.floor(this.scope.now() / 1000);
+    if (second !== this.logSecond) this.logLines = 0;
+    this.logSecond = second;
+    if (++this.logLines > logLimits.linesPerSecond) this.scope.count('logs_dropped');
+    else this.scope.log(levels[level] ?? 'info', text.slice(0, logLimits.characters));
+  }
+
+  random(): number {
+    return this.scope.random();
+  }
+
+  private lose(ms: number): void {
+    this.settledAt = Math.max(this.settledAt, this.scope.now()) + ms / lostShare;
+  }
+
+  private start(): void {
+    this.limit.start(startMs);
+    this.limit.check();
+    this.scope.count('instances');
+    try {
+      const exports = new engine.Instance(this.loaded.module, this.imports).exports as unknown as Exports;
+      exports[refuelName].set(0, this.limit.refuel);
+      const memory = new GuestMemory(exports.memory, exports.wasm_alloc);
+      this.instance = { run: exports.wasm_run, memory, retireBytes: this.maxBytes };
+      exports[startName]?.();
+      exports._initialize?.();
+      exports.wasm_init?.(memory.writeStrings(this.parameters));
+      // Allocators double the memory, so one that is more than half full may not be able to grow again.
+      this.instance.retireBytes = (this.maxBytes + memory.bytes.length) / 2;
+    } catch (error) {
+      throw new Error(`the module cannot start: ${this.explained(error).message}`, { cause: error });
+    }
+  }
+
+  /** Also discards the instance, whose state is now undefined. */
+  private explained(thrown: unknown): Error {
+    const isFull = (this.instance?.memory.bytes.length ?? 0) * 2 > this.maxBytes;
+    this.instance = null;
+    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    if (error.name !== 'RuntimeError' && error.name !== 'RangeError') return error;
+    // The name of the function is there if the module was built with debug names.
+    const [, place] = /^\s+at (\S{1,200}) \(wasm:/m.exec(error.stack ?? '') ?? [];
+    const hint = isFull ? '; it may need more than `maxMemoryMiB`' : '';
+    return new Error(`it trapped${place === undefined ? '' : ` in ${place}`}: ${error.message}${hint}`, {
+      cause: error,
+    });
+  }
+
+  private link(): object {
+    const own = hostFunctions(this);
+    const toolchainHost = {
+      memory: () => this.memory.bytes,
+      print: (text: string, isError: boolean) => this.log(isError ? 2 : 1, text),
+    };
+    const imports: Record<string, Record<string, HostFunction>> = {};
+    for (const name of this.loaded.imports) {
+      const dot = name.indexOf('.');
+      const field = name.slice(dot + 1);
+      const call = name.startsWith(hostModule) ? own[field as HostName] : toolchainImport(name, toolchainHost);
+      (imports[name.slice(0, dot)] ??= Object.create(null) as Record<string, HostFunction>)[field] = this.timed(call);
+    }
+    return imports;
+  }
+
+  /** The module takes no fuel while the host works for it. */
+  private timed(call: HostFunction): HostFunction {
+    const { limit } = this;
+    return (a: never, b: never, c: never, d: never) => {
+      limit.check();
+      return call(a, b, c, d);
+    };
+  }
+}

@@ -1,0 +1,20 @@
+// The parts of the global WebAssembly that are used here, which Node's types lack.
+
+export type Module = object;
+
+export interface Memory {
+  readonly buffer: ArrayBuffer;
+}
+
+export interface Table {
+  set(index: number, entry: unknown): void;
+}
+
+interface Engine {
+  compile(module: Uint8Array): Promise<Module>;
+  validate(module: Uint8Array): boolean;
+  readonly Module: new (module: Uint8Array) => Module;
+  readonly Instance: new (module: Module, imports: object) => { readonly exports: Readonly<Record<string, unknown>> };
+}
+
+export const engine = (globalThis as unknown as { readonly WebAssembly: Engine }).WebAssembly;

@@ -1,0 +1,61 @@
+// Ends a call into a module that takes too long. The module checks in whenever it has used up a portion of fuel, and host
+// functions check in too. The limit counts the CPU time of the thread, so a busy machine does not fail innocent calls. Most
+// calls are over before a clock is read.
+
+import { engine } from './engine.ts';
+
+export class TimeLimitError extends Error {}
+
+/** Lasts for some 50 µs, and a few milliseconds at worst. */
+const portion = 20_000;
+/** Reading the CPU time takes a system call, so it only starts after this many milliseconds. */
+const unmeasuredMs = 1;
+
+/** Imports a function `() -> i32` and exports it. Tables only take functions of modules. */
+const wrapper = Buffer.from('0061736d010000000105016000017f02070101610166000007050101660000', 'hex');
+let wrapperModule: object | null = null;
+
+export class TimeLimit {
+  /** For the table of withLimits(). */
+  readonly refuel: unknown;
+  private limitMs = 0;
+  private startedAt = -1;
+  private startCpuMs = -1;
+
+  constructor() {
+    const f = (): number => {
+      this.check();
+      return portion;
+    };
+    wrapperModule ??= new engine.Module(wrapper);
+    this.refuel = new engine.Instance(wrapperModule, { a: { f } }).exports['f'];
+  }
+
+  start(limitMs: number): void {
+    this.limitMs = limitMs;
+    this.startedAt = -1;
+    this.startCpuMs = -1;
+  }
+
+  /** CPU time since start(), without the first millisecond. */
+  get usedMs(): number {
+    return this.startCpuMs === -1 ? 0 : cpuMs() - this.startCpuMs;
+  }
+
+  /** Throws TimeLimitError. */
+  check(): void {
+    const now = performance.now();
+    if (this.startedAt === -1) this.startedAt = now;
+    const elapsed = now - this.startedAt;
+    if (elapsed < unmeasuredMs) return;
+    if (this.startCpuMs === -1) this.startCpuMs = cpuMs();
+    if (elapsed >= this.limitMs && this.usedMs + unmeasuredMs >= this.limitMs) {
+      throw new TimeLimitError(`it has not finished within ${this.limitMs} ms`);
+    }
+  }
+}
+
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
+}
