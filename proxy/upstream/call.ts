@@ -323,7 +323,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private leave(): void {
     this.addLoad(-1);
     this.owner.left(this);
-    this.callbacks.ended?.();
+    this.callbacks.released?.();
   }
 
   private poolAt(index: number): Pool | undefined {

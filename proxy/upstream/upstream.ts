@@ -48,12 +48,12 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /** One of `readyServers`. The request then goes to no other. Like `sent` and `ended`, only for pools without policies. */
+  /** One of `readyServers`. The request then goes to no other. Like `sent` and `released`, only for pools without policies. */
   readonly server?: string | undefined;
   /** There is a connection, and the request is being written to it. */
   sent?(): void;
   /** The call is over, with its response body or tunnel. After a failure, this comes before error(). */
-  ended?(): void;
+  released?(): void;
   /** Interim responses, except 100, which the HTTP client consumes, and 101, which is final. */
   inform(status: number, headers: HeaderList): void;
   /** The final head. `body` is null if the response has none; otherwise the receiver owns it. */

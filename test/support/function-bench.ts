@@ -12,6 +12,8 @@ import { cellOf, type Counted } from '#proxy/filters/function/metrics.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { pipelineText, testContext, TestKit, testRequest } from './pipeline-kit.ts';
 
@@ -47,7 +49,7 @@ export class InstanceCall implements UpstreamCall {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.callbacks.ended?.();
+    this.callbacks.released?.();
   }
 
   answer(status = 200, text = '', headers: Readonly<Record<string, string>> = {}): void {
@@ -79,7 +81,7 @@ export class FunctionBench {
   private readonly watchers = new Set<() => void>();
 
   /** Without `revisions` there is one, `hello-1`. No revision has an instance yet. */
-  constructor(spec: BenchSpec, count = 1) {
+  constructor(spec: BenchSpec, count = 1, policy = allowAll) {
     const { now, timer, shared } = this.kit;
     const threads = Array.from({ length: count }, (_, index): DataThread => {
       const report = (topic: TopicName, values: FleetValues): void => {
@@ -94,7 +96,7 @@ export class FunctionBench {
       request: (status: number) => void this.statuses.push(status),
       add: (cell: number, amount: number) => void this.cells.set(cell, (this.cells.get(cell) ?? 0) + amount),
     });
-    const { filters, outbound } = this.kit;
+    const [{ filters }, outbound] = [this.kit, new Outbound(policy)];
     const common = { filters, outbound, now, timer, shared, meter, random: Math.random };
     this.threads = threads.map((thread) => new Pipelines({ ...common, thread, upstream: (name) => this.pool(name) }));
     this.update(spec);

@@ -4,11 +4,12 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Context } from '#proxy/pipeline/context.ts';
+import { allowAll, clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
 import { FunctionBench, statusOf, withHeaders, type BenchSpec } from '#test/support/function-bench.ts';
 import { textBody } from '#test/support/upstream-call.ts';
 
 /** A receiver of results, and a function with an instance. */
-async function setUp(async: BenchSpec['async'] = {}, threads = 1) {
+async function setUp(async: BenchSpec['async'] = {}, threads = 1, policy = allowAll) {
   const results: { path: string; headers: IncomingHttpHeaders; body: string }[] = [];
   const statuses: number[] = [];
   const server = createServer((request, response) => {
@@ -22,7 +23,7 @@ async function setUp(async: BenchSpec['async'] = {}, threads = 1) {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const destinations = { onSuccess: { url: `${url}/success` }, onFailure: { url: `${url}/failure` } };
   const spec = { async: { enabled: true, callbackUrls: [`${url}/hooks`], ...destinations, ...async } };
-  const bench = new FunctionBench(spec, threads);
+  const bench = new FunctionBench(spec, threads, policy);
   await bench.scale('hello-1', 'a');
   const call = (headers: Record<string, string> = {}, body = 'order'): Context =>
     bench.send({ method: 'POST', body: textBody(body), ...withHeaders({ Prefer: 'respond-async', ...headers }) });
@@ -146,6 +147,16 @@ it('tries a receiver three times, and logs it without the path', async () => {
     { interval: 5, timeout: 10_000 },
   );
   expect([results.length, bench.warnings]).toEqual([3, [expect.stringContaining(`${url} did not take the result`)]]);
+});
+
+it('posts no result to an address that the connect policy forbids', async () => {
+  const { bench, url, call, results } = await setUp({}, 1, clusterConnectPolicy());
+  call({ 'X-Callback-Url': `${url}/hooks` });
+  await bench.wait(0);
+  bench.open[0]?.answer();
+  for (let round = 0; round < 3; round++) await bench.wait(5000);
+  expect([results, bench.counted('callback_failed')]).toEqual([[], 2]);
+  expect(bench.warnings).toEqual([expect.stringContaining('127.0.0.1 is a forbidden address')]);
 });
 
 it('finishes paused calls before a shutdown', async () => {

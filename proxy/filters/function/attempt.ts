@@ -93,7 +93,7 @@ export class Attempt implements UpstreamCallbacks {
     this.invocation.broke(this, cause);
   }
 
-  ended(): void {
+  released(): void {
     if (!this.hasHead) return;
     this.release();
     this.invocation.ended(this);

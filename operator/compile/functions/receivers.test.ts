@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { rawObject } from '#test/support/objects.ts';
+import { createCompiler } from '../compile.ts';
+
+const service = (namespace: string) =>
+  rawObject('Service', 'hooks', { selector: { a: 'b' }, ports: [{ name: 'http', port: 80 }] }, { namespace });
+
+function strict(async: object) {
+  const spec = { runtime: 'inline', source: { inline: 'export default () => new Response()' }, async };
+  const objects = [rawObject('FunctionSpec', 'a', spec, { namespace: 'shop' }), service('shop'), service('bank')];
+  const compiler = createCompiler({ portMode: 'files', tenancy: 'strict' });
+  compiler.update(objects.map((object) => ({ type: 'upsert', object })));
+  return {
+    pipeline: compiler.units().get('pipeline/FunctionSpec/shop/a')?.unit.content,
+    findings: (compiler.diagnostics().get('FunctionSpec/shop/a') ?? []).map(({ code, path }) => `${code} ${path}`),
+  };
+}
+
+it('lets the results of a tenant into the cluster only at its own Services', () => {
+  const { pipeline, findings } = strict({
+    enabled: true,
+    callbackUrls: ['http://hooks.shop.svc/', 'https://example.com/'],
+    onFailure: { url: 'http://10.0.0.1/' },
+  });
+  expect([pipeline, findings]).toMatchObject([{ filters: [{ inside: ['hooks.shop.svc'] }] }, []]);
+});
+
+it.each([
+  [{ callbackUrls: ['http://hooks.bank.svc/'] }, 'callbackUrls[0]'],
+  [{ onSuccess: { url: 'http://hooks.bank.svc/' } }, 'onSuccess.url'],
+])('refuses a receiver of another tenant: %j', (fields, path) => {
+  const { pipeline, findings } = strict({ enabled: true, ...fields });
+  expect(pipeline).toBeUndefined();
+  expect(findings).toContain(`CrossNamespaceReference spec.async.${path}`);
+});
