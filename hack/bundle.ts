@@ -48,7 +48,8 @@ const options = {
 
 async function writeBundle(dist: string): Promise<void> {
   rmSync(dist, { recursive: true, force: true });
-  const { metafile } = await build({ ...options, outdir: dist });
+  const define = { bundledFunctionWorker: JSON.stringify(await functionWorker()) };
+  const { metafile } = await build({ ...options, define, outdir: dist });
   const places = placesOf(metafile);
   writeFileSync(path.join(dist, 'packages.json'), `${JSON.stringify(places, null, 2)}\n`);
   writeFileSync(path.join(dist, 'LICENSES.txt'), places.map(licenseOf).join('\n'));
@@ -57,6 +58,22 @@ async function writeBundle(dist: string): Promise<void> {
   // What people import who write filters: `easegress/filter`. The file with its types only declares.
   writeFileSync(path.join(dist, 'filter.js'), filterModuleText);
   copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
+}
+
+/** The workers of inline functions cannot read files, so the bundle holds their code as a text (proxy/runner/program.ts). */
+async function functionWorker(): Promise<string> {
+  const { absWorkingDir, platform, format, target } = options;
+  const entryPoints = ['proxy/runner/worker/entry.ts'];
+  const { outputFiles } = await build({
+    absWorkingDir,
+    platform,
+    format,
+    target,
+    entryPoints,
+    bundle: true,
+    write: false,
+  });
+  return outputFiles.map(({ text }) => text).join('');
 }
 
 /** Where the lockfile has the packages whose code reaches users: `node_modules/zod`. */

@@ -16,6 +16,7 @@ const usage = `easegress: a service gateway
   easegress operator --files PATH   run the control plane: compile objects, push them to proxies
   easegress operator --kubernetes   run the control plane with the objects of a cluster
   easegress proxy --operator ADDR   run the data plane: serve traffic
+  easegress runner --operator ADDR  run the inline functions of a namespace
   easegress validate -f PATH        list all problems with objects
   easegress compile -f PATH         print the units that proxies would receive
   easegress status                  show which objects are served, and which proxies are behind
@@ -36,6 +37,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   run: runBoth,
   operator: runOperatorCommand,
   proxy: runProxyCommand,
+  runner: runRunnerCommand,
   validate: async (argv) => (await import('./commands/validate.ts')).validate(argv, terminal),
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
   status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
@@ -134,6 +136,13 @@ async function runProxyCommand(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
+async function runRunnerCommand(argv: readonly string[]): Promise<number> {
+  const { readRunnerSettings } = await import('#proxy/runner/settings.ts');
+  const settings = readRunnerSettings(argv, process.env);
+  const { runRunner } = await import('#proxy/runner/main.ts');
+  return runRunner(settings);
+}
+
 /** The objects are compiled by one half and the question is answered by the other. */
 async function explainRequest(argv: readonly string[]): Promise<number> {
   const { explainCommand } = await import('./commands/explain.ts');
@@ -171,6 +180,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { functionsOfFolder, gatewayOf } = await import('./startup/open-functions.ts');
   const { runProxy } = await import('#proxy/main.ts');
   const { acceptLocalPurges } = await import('./purge/local-purges.ts');
+  const { policyFlags } = await import('#proxy/runner/settings.ts');
   const { localSource } = await import('./startup/local-source.ts');
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
   // The access log may have standard output for itself.
@@ -182,6 +192,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
     functions: functionsOfFolder({ gateway: gatewayOf(ingress, '127.0.0.1', settings.portOffset), compiling, log }),
     log,
     print,
+    runner: { env: process.env, argv: policyFlags(settings) },
   });
   const units = [...control.compiler.units().values()];
   if (!units.some(({ unit }) => unit.kind === 'owner')) {
@@ -239,11 +250,13 @@ async function showHelp(argv: readonly string[]): Promise<number> {
   const { operatorSettingsSchema } = await import('./settings/settings.ts');
   const { ingressSettingsSchema } = await import('./settings/ingress.ts');
   const { proxySettingsSchema } = await import('#proxy/settings.ts');
+  const { runnerSettingsSchema } = await import('#proxy/runner/settings.ts');
   const { commandHelp } = await import('./commands/help.ts');
   const { atTerminal } = await import('./settings/run-environment.ts');
   const flags: Readonly<Record<string, string>> = {
     operator: describeFlags(operatorSettingsSchema),
     proxy: describeFlags(proxySettingsSchema),
+    runner: describeFlags(runnerSettingsSchema),
     run: `${describeFlags(ingressSettingsSchema.extend(proxySettingsSchema.shape), {
       without: remoteSettings,
       first: [['-f, --files PATH', 'folder or file with manifests']],
@@ -263,7 +276,7 @@ async function faultOf(command: string, error: unknown): Promise<number> {
   if (!(error instanceof Error)) throw error;
   const { code, address, port } = error as { code?: string; address?: string; port?: number };
   if (code === 'EADDRINUSE') {
-    const flag = command === 'operator' ? '--listen or --admin' : '--admin or --debug-port';
+    const flag = command === 'operator' || command === 'runner' ? '--listen or --admin' : '--admin or --debug-port';
     const where = `${address?.includes(':') === true ? `[${address}]` : (address ?? '')}:${String(port ?? '')}`;
     return complain(
       `easegress ${command}: ${where} is in use; stop the process that uses it, or set another address with ${flag}`,

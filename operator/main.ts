@@ -68,7 +68,8 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const writing = openStatusWriting(settings, () => replica.elected === null || fleet?.peers?.complete === true, kit);
   const start = options.control ?? startControl;
   const { start: functions, follow } = openFunctions(settings, kit, writing.writing);
-  const control = run.use(await start({ source, compiling, functions, log, print, ...abortable, ...writing }));
+  const runner = { env: process.env, argv: [] };
+  const control = run.use(await start({ source, compiling, functions, log, print, runner, ...abortable, ...writing }));
 
   const parts: FleetKit = { ...kit, replica, identity, control };
   fleet = joinFleet(settings, parts);

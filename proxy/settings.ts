@@ -8,9 +8,9 @@ import { memoryLimit } from '#proxy/process/memory-room.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 
-const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
+export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
 
-function numberField(min: number, max: number) {
+export function numberField(min: number, max: number) {
   return z
     .string()
     .regex(/^\d{1,9}$/, 'a whole number')
@@ -25,7 +25,7 @@ function durationField() {
     .transform((text) => parseDuration(text) ?? 0);
 }
 
-function listField() {
+export function listField() {
   return z.string().transform((text) => text.split(',').filter((item) => item !== ''));
 }
 
@@ -41,7 +41,7 @@ function areNetworks(entries: readonly string[]): boolean {
   }
 }
 
-const addressField = z
+export const addressField = z
   .string()
   .regex(/^(.*):(\d{1,5})$/, 'an address and port such as 0.0.0.0:9090 or :9090')
   .transform((text) => {

@@ -187,6 +187,21 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
+  // The process that runs inline functions. Its workers get their code as text, and can only import types from elsewhere.
+  'proxy/runner': {
+    rooms: [
+      'proxy/exchange',
+      'proxy/http/limits.ts',
+      'proxy/listeners/listener.ts',
+      'proxy/process',
+      'proxy/settings.ts',
+      'proxy/sources',
+      'proxy/upstream/connect-policy.ts',
+      'proxy/upstream/outbound.ts',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   'proxy/sources': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },
   'proxy/main.ts': { rooms: ['proxy'] },
@@ -337,6 +352,17 @@ export const rooms: Readonly<Record<string, Room>> = {
       'operator/resources',
       'operator/sources/file-table.ts',
       'operator/status/conditions.ts',
+      ...contract,
+    ],
+  },
+  // The runner of inline functions as a child process.
+  'operator/runner': {
+    rooms: [
+      'operator/compile/result.ts',
+      'operator/publish',
+      'operator/resources',
+      'operator/store',
+      'proxy/process',
       ...contract,
     ],
   },

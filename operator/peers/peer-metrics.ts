@@ -31,7 +31,10 @@ export function registerPeerMetrics(metrics: Metrics, { election, acks, remote, 
       name: 'easegress_operator_fleet_quarantined',
       help: 'Quarantined proxies of all replicas. Only the leader reports this.',
     },
-    () => (election.leading ? [[{}, acks().sessions.filter(({ quarantined }) => quarantined).length]] : []),
+    () =>
+      election.leading
+        ? [[{}, acks().sessions.filter(({ quarantined, runner }) => quarantined && runner !== true).length]]
+        : [],
   );
   metrics.gauge(
     { name: 'easegress_operator_reports_to_leader', help: '1 while this replica reports its proxies to the leader.' },

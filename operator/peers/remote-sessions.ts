@@ -6,6 +6,7 @@
 
 import type { Views } from '#operator/publish/views.ts';
 import type { View } from '#operator/publish/view.ts';
+import { isRunner } from '#proxy/contract/function-unit.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { SessionAcks } from '#operator/status/acks.ts';
 import { diagnosticCodes, type Diagnostic, type DiagnosticCode } from '#proxy/contract/diagnostics.ts';
@@ -84,7 +85,7 @@ export class RemoteSessions {
       complete,
       connected,
       units: inputs.size,
-      sessions: [...sessions.values()].map(({ report: { id, proxy, quarantined, behind, rejected } }) => ({
+      sessions: proxiesOf(sessions).map(({ report: { id, proxy, quarantined, behind, rejected } }) => ({
         session: id,
         proxy,
         quarantined,
@@ -96,7 +97,7 @@ export class RemoteSessions {
 
   /** Of all replicas that count, for metrics. */
   get count(): number {
-    return this.counted().reduce((sum, { sessions }) => sum + sessions.size, 0);
+    return this.counted().reduce((sum, { sessions }) => sum + proxiesOf(sessions).length, 0);
   }
 
   private counted(): Replica[] {
@@ -123,14 +124,23 @@ export class RemoteSessions {
 
   private takeSessions(replica: Replica, reports: readonly SessionReport[], removes: readonly string[]): void {
     const units = new Set<string>();
-    let all = removes.length > 0;
-    for (const id of removes) this.forget(replica, id);
+    let all = false;
+    // A runner only concerns the functions of its namespace.
+    const concernsAll = (session: RemoteSession | undefined): boolean => {
+      if (session?.acks.runner !== true) return true;
+      for (const unit of session.view.names()) units.add(unit);
+      return false;
+    };
+    for (const id of removes) {
+      if (concernsAll(replica.sessions.get(id))) all = true;
+      this.forget(replica, id);
+    }
     for (const report of reports) {
       const before = replica.sessions.get(report.id);
       const after = this.remember(replica, report);
       if (replica.sessions.size > mostSessions) throw new ReportError('too many sessions');
       const both = before !== undefined && before.behind !== null && after.behind !== null;
-      if (!both || before.report.quarantined !== report.quarantined) all = true;
+      if (!both || before.report.quarantined !== report.quarantined) all = concernsAll(after) || all;
       else for (const unit of differing(before, after)) units.add(unit);
     }
     if (replica.complete) this.options.changed(all ? 'all' : [...units]);
@@ -148,6 +158,7 @@ export class RemoteSessions {
       id,
       proxy,
       ...(pod === undefined ? {} : { pod }),
+      ...(isRunner(report.audiences) ? { runner: true } : {}),
       quarantined,
       holds: (unit) => view.has(unit),
       applied: (unit) => (behind === null || behind.has(unit) ? undefined : replica.inputs.get(unit)),
@@ -211,6 +222,10 @@ export interface RemoteReport {
   /** Throws a ReportError for what is beyond the bounds. */
   take(message: AboutSessions): void;
   closed(): void;
+}
+
+function proxiesOf(sessions: ReadonlyMap<string, RemoteSession>): RemoteSession[] {
+  return [...sessions.values()].filter(({ acks }) => acks.runner !== true);
 }
 
 /** Units about which two reports of a session say something else. */

@@ -92,7 +92,7 @@ export class FleetReport {
     let size = 0;
     const present = new Set<string>();
     const behind = new Behind(this.filled);
-    for (const session of this.sessions.opened()) {
+    for (const session of this.sessions.opened('all')) {
       present.add(session.id);
       if (size > messageBytes) continue;
       const report = reportOf(session, behind.of(session));

@@ -8,6 +8,10 @@ export function registerPushMetrics(metrics: Metrics, sessions: Sessions, server
   const count = (holds: (row: SessionRow) => boolean) => () => sessions.rows().filter(holds).length;
   metrics.gauge({ name: 'easegress_operator_sessions', help: 'Connected proxies.' }, () => sessions.count);
   metrics.gauge(
+    { name: 'easegress_operator_runners', help: 'Connected runners of inline functions.' },
+    () => sessions.opened('runners').length,
+  );
+  metrics.gauge(
     {
       name: 'easegress_operator_sessions_quarantined',
       help: 'Proxies quarantined because they did not acknowledge a change in time.',

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { AckState, SessionAcks } from '#operator/status/acks.ts';
 import { isTopic, type FleetState, type FleetValues } from '#proxy/contract/fleet-topics.ts';
+import { isRunner } from '#proxy/contract/function-unit.ts';
 import { protocolVersion, type ToProxy } from '#proxy/contract/messages.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -13,6 +14,7 @@ import { FleetParts, fleetOf, type FleetPlace } from './fleet-parts.ts';
 import { FleetTickets } from './fleet-tickets.ts';
 import { LargeUnits } from './large-units.ts';
 import { PodSeats } from './pod-seats.ts';
+import { admittedReport } from './runner-reports.ts';
 import { Session, sessionTimes, type Dated, type Outlet, type SessionTimes } from './session.ts';
 import { Unproven } from './unproven.ts';
 import type { VerifiedIdentity } from './verifier.ts';
@@ -68,6 +70,10 @@ export interface SessionsObserver {
   published(delta: CompileDelta): void;
 }
 
+/** A tenant can start any number of Pods with the ServiceAccount of its runner. */
+const mostRunnersPerNamespace = 32;
+
+type Who = 'proxies' | 'runners' | 'all';
 type Renew = (token: string) => Promise<VerifiedIdentity | null>;
 
 export class Sessions {
@@ -93,8 +99,9 @@ export class Sessions {
     this.seats = new PodSeats(() => this.options.clock.now());
   }
 
+  /** Of proxies. */
   get count(): number {
-    return this.sessions.size;
+    return this.of('proxies').length;
   }
 
   /** Null when there are as many as are allowed. */
@@ -104,6 +111,8 @@ export class Sessions {
     // Tokens from a file are not bound to a Pod, so no per-Pod limit applies.
     const pod = identity.pod?.uid;
     if (pod !== undefined && !this.seats.mayOpen(pod)) return null;
+    const runner = isRunner(identity.audiences);
+    if (runner && !this.hasRoomFor(identity)) return null;
     const id = randomBytes(8).toString('hex');
     const view = this.views.of(identity.audiences);
     view.users++;
@@ -118,9 +127,10 @@ export class Sessions {
         this.unproven.ended(who, session.counts.acks > 0, { from, now: clock.now() });
       }
       this.observer?.acked();
-      this.options.onAcks(this.acks(), units);
+      // A runner must not make the operator look at all objects again and again.
+      this.options.onAcks(this.acks(), runner && units === 'all' ? [...session.view.names()] : units);
     };
-    const tickets = (of: View): ToProxy | null => this.tickets.messageFor(of.audiences);
+    const tickets = (of: View): ToProxy | null => (runner ? null : this.tickets.messageFor(of.audiences));
     const viewFor = (minor: number): View => {
       const known = this.views.of(identity.audiences, minor);
       session.view.users--;
@@ -129,10 +139,11 @@ export class Sessions {
     };
     const dated = (): Dated | null => this.dated();
     const reported = (topic: string, payload: unknown): void => {
-      if (!isTopic(topic)) return;
+      const values = admittedReport(identity.audiences, topic, payload);
+      if (!isTopic(topic) || values === undefined) return;
       const place = { fleet: fleetOf(identity.audiences), topic };
       this.reported.take({ name: pod ?? id, connection: outlet }, place, {
-        values: payload as FleetValues,
+        values: values as FleetValues,
         proxies: 1,
       });
     };
@@ -185,13 +196,13 @@ export class Sessions {
     return this.opened().filter(({ minor }) => minor < protocolVersion.minor).length;
   }
 
-  /** Those that have said hello. */
-  opened(): Session[] {
-    return [...this.sessions.values()].filter(({ phase }) => phase === 'open' || phase === 'table');
+  /** Those that have said hello. Runners get no questions and no purges. */
+  opened(who: Who = 'proxies'): Session[] {
+    return this.of(who).filter(({ phase }) => phase === 'open' || phase === 'table');
   }
 
   acks(): AckState {
-    return { sessions: [...this.opened().map(acksOf), ...(this.observer?.others() ?? [])] };
+    return { sessions: [...this.opened('all').map(acksOf), ...(this.observer?.others() ?? [])] };
   }
 
   /** Sets the source of the versions that proxies use to detect a lagging replica. */
@@ -209,8 +220,8 @@ export class Sessions {
     this.options.onAcks(this.acks(), units);
   }
 
-  rows(): SessionRow[] {
-    return [...this.sessions.values()].map(row);
+  rows(who: Who = 'proxies'): SessionRow[] {
+    return this.of(who).map(row);
   }
 
   /** What all sessions counted, those that are over included. */
@@ -228,6 +239,18 @@ export class Sessions {
   end(reason: string): void {
     for (const session of this.sessions.values()) session.end(reason);
   }
+
+  private of(who: Who): Session[] {
+    const all = [...this.sessions.values()];
+    return who === 'all' ? all : all.filter(({ identity }) => isRunner(identity.audiences) === (who === 'runners'));
+  }
+
+  private hasRoomFor({ audiences, pod }: VerifiedIdentity): boolean {
+    const fleet = fleetOf(audiences);
+    const others = this.of('runners').filter(({ identity }) => fleetOf(identity.audiences) === fleet);
+    // The Pods of a namespace share one rate of new sessions.
+    return others.length < mostRunnersPerNamespace && (pod === undefined || this.seats.mayOpen(fleet));
+  }
 }
 
 function acksOf(session: Session): SessionAcks {
@@ -235,6 +258,7 @@ function acksOf(session: Session): SessionAcks {
     id: session.id,
     proxy: session.identity.name,
     ...(session.identity.pod === undefined ? {} : { pod: session.identity.pod }),
+    ...(isRunner(session.identity.audiences) ? { runner: true } : {}),
     quarantined: session.quarantined,
     holds: (unit) => session.view.has(unit),
     applied: (unit) => session.applied(unit),

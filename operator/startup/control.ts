@@ -9,6 +9,7 @@ import { createCompiler, type Compiler, type CompilerOptions } from '#operator/c
 import { startLoop, type Loop } from '#operator/loop/loop.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
 import { Purges } from '#operator/purge/purges.ts';
+import { ChildRunner, type ChildRunnerOptions } from '#operator/runner/child.ts';
 import type { ObjectSource } from '#operator/sources/object-event.ts';
 import { startReporter } from '#operator/status/reporter.ts';
 import { createStatusTable, type StatusTable } from '#operator/status/status.ts';
@@ -39,6 +40,8 @@ export interface ControlOptions {
   readonly writing?: StatusWriting;
   /** Absent = as for a folder, without an address for cron calls. */
   readonly functions?: StartFunctions;
+  /** For the runner of inline functions, which is a child process unless status is written to a cluster. */
+  readonly runner?: ChildRunnerOptions;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
   /** Gets a line for each object whose conditions changed. */
@@ -54,6 +57,7 @@ export async function startControl({
   signal,
   writing,
   functions: given,
+  runner = { env: {}, argv: [] },
 }: ControlOptions): Promise<Control> {
   await using run = new AsyncDisposableStack();
   const store = createStore();
@@ -77,6 +81,8 @@ export async function startControl({
   run.use(functions);
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
+  const childKit = { ...runner, sessions, store, log, release: compiling?.functions?.release };
+  const child = writing === undefined ? run.use(new ChildRunner(childKit)) : null;
   run.use(source);
   const loop = run.use(
     startLoop({
@@ -86,6 +92,7 @@ export async function startControl({
       slices: compiler,
       publish(delta) {
         sessions.publish(delta);
+        child?.published(delta);
         trimAfter(delta.upserts.length);
       },
       status: (change) => reporter.update(change),

@@ -16,6 +16,7 @@ export function registerPages(
 ): void {
   admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, redactedObject));
   admin.debug('sessions', () => sessions.rows());
+  admin.debug('runners', () => sessions.rows('runners'));
   admin.debug('figures', () => sessions.askAll('figures', null, figuresTimeoutMs));
   admin.debug('states', () => describeStates(sessions, fleet));
   admin.debug('status', () => [...statuses.all.values()]);

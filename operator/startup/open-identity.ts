@@ -77,6 +77,7 @@ async function ofCluster(
       namespace: settings.podNamespace,
       release: settings.release,
       proxies: settings.proxyServiceAccounts,
+      runners: settings.functionRuntimes.includes('inline') ? settings.functionNamespaces : [],
       // Replicas whose tokens cannot be read report nothing; peers say so when they try.
       ownToken: await readFile(settings.peerTokenFile, 'utf8').catch(() => ''),
       namespaced: settings.namespace.length > 0,

@@ -158,8 +158,9 @@ function programmed(input: ConditionInput, errors: readonly Diagnostic[]): Condi
     const message = `${current} of ${proxies(counted.length)} ${current === 1 ? 'runs' : 'run'} the current version.`;
     return { ...about, status: 'Unknown', reason: conditionReasons.pending, message };
   }
-  if (acks.sessions.length === 0) return no(conditionReasons.noProxy, 'No proxy is connected.');
-  return acks.sessions.every(({ quarantined }) => quarantined)
+  const fleet = acks.sessions.filter(({ runner }) => runner !== true);
+  if (fleet.length === 0) return no(conditionReasons.noProxy, 'No proxy is connected.');
+  return fleet.every(({ quarantined }) => quarantined)
     ? no(conditionReasons.noProxy, 'No proxy has acknowledged the last change within 10 s.')
     : no(conditionReasons.unused, 'Not in use: no route refers to this object.');
 }

@@ -97,6 +97,8 @@ export const fleetTopics = {
   cancels: { merge: 'max', mostKeys: 500, fast: true, forThreads: true },
   /** See shared-data.ts. */
   data: { merge: 'data', mostKeys: 1_000, fast: true },
+  /** Workers by `namespace/revision`. Only runners report it. */
+  runners: { merge: 'sum', mostKeys: 1_000, operatorsOnly: true },
 } as const satisfies Record<string, FleetTopic>;
 export type TopicName = keyof typeof fleetTopics;
 

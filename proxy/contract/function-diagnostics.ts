@@ -8,6 +8,13 @@ export const functionDiagnostics = {
       'The code of an inline function has a syntax error, no default export, or an import that is not available. The previous revision keeps serving.',
     remedy: 'Correct the code at the line and column that the message names. They count from the start of the code.',
   },
+  FunctionLoadFailed: {
+    severity: 'error',
+    title: 'Function cannot be loaded',
+    cause:
+      'The top level of the code throws, takes over 5 s or exceeds its memory, or its default export is not a function. The previous revision keeps serving.',
+    remedy: 'Correct the code at the line that the message names. The runner also tries again by itself.',
+  },
   InvalidScale: {
     severity: 'error',
     title: 'Invalid scaling',

@@ -25,6 +25,8 @@ export const functionContent = z.strictObject({
   /** An ES module in JavaScript or TypeScript, as the user wrote it. */
   code: z.string(),
   env: z.record(z.string(), z.string().meta({ secret: true })),
+  /** The variables whose values come from Secrets. The runner hides them in its log and in errors. */
+  secretEnv: z.array(z.string()).optional(),
   invoke: z.enum(['http', 'cloudevent']),
   /** An event must pass one of them. Empty = every event. */
   triggers: z.array(eventTrigger),

@@ -15,6 +15,8 @@ export interface MissingValue {
 
 export interface Environment {
   readonly env: Record<string, string>;
+  /** The variables whose values come from Secrets. */
+  readonly secretEnv: string[];
   /** Inputs of the objects that it was read from. */
   readonly inputs: readonly string[];
   readonly missing: readonly MissingValue[];
@@ -28,6 +30,7 @@ export function environmentOf(
   template: Pick<FunctionTemplate, 'env' | 'envFrom'>,
 ): Environment {
   const env = new Map<string, string>();
+  const secretEnv = new Set<string>();
   const inputs: string[] = [];
   const missing: MissingValue[] = [];
   for (const [index, { prefix = '', secretRef, configMapRef }] of template.envFrom.entries()) {
@@ -38,6 +41,7 @@ export function environmentOf(
     if (found !== null && found.object !== null) {
       inputs.push(found.source.inputs);
       for (const key of keysOf(found.object)) env.set(prefix + key, textIn(found.object, key) ?? '');
+      if (kind === 'Secret') for (const key of keysOf(found.object)) secretEnv.add(prefix + key);
     } else if (reference.optional !== true) {
       missing.push({ path: `spec.envFrom[${index}]`, message: absent(kind, namespace, reference.name) });
     }
@@ -50,11 +54,12 @@ export function environmentOf(
     if ('text' in found) {
       inputs.push(found.inputs);
       env.set(name, found.text);
+      if (kind === 'Secret') secretEnv.add(name);
     } else if (reference?.optional !== true) {
       missing.push({ path: `spec.env[${index}].valueFrom`, message: found.fault });
     }
   }
-  return { env: Object.fromEntries(env), inputs, missing };
+  return { env: Object.fromEntries(env), secretEnv: [...secretEnv].toSorted(), inputs, missing };
 }
 
 /** The text under one key of a Secret or ConfigMap. */

@@ -38,6 +38,7 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
     if (template === undefined) continue;
     const {
       env,
+      secretEnv,
       inputs: values,
       missing: [lacking],
     } = environmentOf(read, namespace, template);
@@ -49,7 +50,13 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
         );
       continue;
     }
-    const content = { ...settingsOf(object, template, called.has(revision)), revision, env, confined: isStrict(read) };
+    const content = {
+      ...settingsOf(object, template, called.has(revision)),
+      revision,
+      env,
+      ...(secretEnv.length > 0 ? { secretEnv } : {}),
+      confined: isStrict(read),
+    };
     const source = { origin, inputs: digest([inputs, template, values, called.has(revision)]) };
     const made = emit('function', functionUnitName(namespace, revision), content, [source]);
     const stated = { what: 'the code with its environment', remedy: 'use fewer or shorter variables' };

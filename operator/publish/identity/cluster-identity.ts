@@ -3,6 +3,7 @@
 
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
+import { runnerAudience, runnerService } from '#proxy/contract/function-unit.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -12,6 +13,7 @@ import { claimsOf } from './token-claims.ts';
 import { signedTokens } from './signed-token.ts';
 import { startTicketSource } from './ticket-secret.ts';
 import { tokenReview } from './token-review.ts';
+import { copyTrustBundle } from './trust-copies.ts';
 
 const pushAudience = 'easegress-push';
 const peerAudience = 'easegress-peer';
@@ -22,6 +24,8 @@ export interface ClusterIdentityOptions {
   readonly release: string;
   /** Empty = `<release>-proxy` here. */
   readonly proxies: readonly { readonly namespace: string; readonly name: string; readonly fleet: string }[];
+  /** Namespaces whose ServiceAccount `<release>-runner` may get their inline functions. */
+  readonly runners?: readonly string[];
   /** The token that this replica presents to the leader; '' = none. */
   readonly ownToken: string;
   /** TokenReviews are unavailable without cluster-wide permissions. */
@@ -35,7 +39,7 @@ export interface ClusterIdentityOptions {
 
 export interface ClusterIdentity extends Disposable {
   readonly authority: ClusterAuthority;
-  /** Verifies proxies. */
+  /** Verifies proxies and runners. */
   readonly push: ServiceAccountVerifier;
   /** Verifies the other replicas. */
   readonly peers: ServiceAccountVerifier;
@@ -66,15 +70,25 @@ export async function openClusterIdentity(options: ClusterIdentityOptions): Prom
   const warming = signed.warm().catch((error: unknown) => {
     log.warn({ err: error }, 'cannot read the keys of ServiceAccount tokens; retrying when they are needed');
   });
+  const { runners = [] } = options;
+  const copies = runners
+    .filter((other) => other !== namespace)
+    .map((other) => copyTrustBundle(authority, { ...options, namespace: other }));
   return {
     authority,
-    push: verifierOf(
-      pushAudience,
-      proxies.map(({ fleet, ...account }) => ({ ...account, audiences: [fleet] })),
-    ),
+    // The first match counts, so a runner's account is never that of a proxy.
+    push: verifierOf(pushAudience, [
+      ...runners.map((own) => ({
+        namespace: own,
+        name: runnerService(release).name,
+        audiences: [runnerAudience(own)],
+      })),
+      ...proxies.map(({ fleet, ...account }) => ({ ...account, audiences: [fleet] })),
+    ]),
     peers: verifierOf(peerAudience, [replicaAccount(options)]),
     shareTickets: (share) => startTicketSource({ ...options, wallClock: now, share }),
     [Symbol.dispose]() {
+      for (const copy of copies) copy[Symbol.dispose]();
       authority[Symbol.dispose]();
       void warming;
     },

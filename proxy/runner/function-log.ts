@@ -1,0 +1,45 @@
+// Log lines about one revision. Values that its environment has from Secrets are hidden, also in the errors that reach status.
+
+import type { FunctionContent } from '#proxy/contract/function-unit.ts';
+import { redactedText } from '#proxy/primitives/redact.ts';
+import type { Log, LogFields, LogLevel } from '#proxy/process/log.ts';
+import type { Located } from './worker/messages.ts';
+
+/** Shorter values, such as a port or `true`, occur in texts by chance. */
+const shortestSecret = 6;
+
+export class FunctionLog {
+  /** Lines that workers have dropped because there were too many. */
+  dropped = 0;
+  private readonly log: Log;
+  private readonly about: LogFields;
+  private readonly secrets: readonly string[];
+
+  constructor(log: Log, { namespace, name, revision, env, secretEnv = [] }: FunctionContent) {
+    this.log = log;
+    this.about = { function: `${namespace}/${name}`, revision };
+    const values = secretEnv.map((key) => env[key]?.trim() ?? '').filter(({ length }) => length >= shortestSecret);
+    // The console escapes line breaks of texts inside objects.
+    const forms = values.flatMap((value) => [value, ...value.split('\n').filter(({ length }) => length >= 20)]);
+    this.secrets = forms.toSorted((a, b) => b.length - a.length);
+  }
+
+  write(level: LogLevel, fields: LogFields, message: string): void {
+    this.log[level]({ ...this.about, ...fields }, message);
+  }
+
+  located(level: LogLevel, { text, line }: Located, message: string, requestId = ''): void {
+    const fields = { ...(line > 0 ? { line } : {}), ...(requestId === '' ? {} : { requestId }) };
+    this.write(level, { ...fields, text: this.hide(text) }, message);
+  }
+
+  /** One line for a condition. */
+  describe({ text, line, column }: Located): string {
+    const place = line === 0 ? '' : `line ${line}${column === 0 ? '' : `, column ${column}`}: `;
+    return `${place}${this.hide(text)}`;
+  }
+
+  private hide(text: string): string {
+    return this.secrets.reduce((shown, secret) => shown.replaceAll(secret, redactedText), text);
+  }
+}

@@ -1,0 +1,106 @@
+// The worker's ends of streamed bodies (messages.ts), as web streams.
+
+import type { BodyMessage, Post } from './messages.ts';
+
+interface Incoming {
+  readonly controller: ReadableStreamDefaultController<Uint8Array>;
+  /** Settles the pull that waits for a chunk. */
+  arrived: () => void;
+}
+
+interface Outgoing {
+  readonly reader: ReadableStreamDefaultReader<unknown>;
+  readonly ended: (error: unknown) => void;
+}
+
+export class Bodies {
+  private readonly post: Post;
+  private readonly incoming = new Map<number, Incoming>();
+  private readonly outgoing = new Map<number, Outgoing>();
+
+  constructor(post: Post) {
+    this.post = post;
+  }
+
+  /** Nothing is asked for until the stream is read. */
+  read(id: number): ReadableStream<Uint8Array> {
+    return new ReadableStream<Uint8Array>(
+      {
+        start: (controller) => void this.incoming.set(id, { controller, arrived: () => {} }),
+        pull: () =>
+          new Promise((resolve) => {
+            const incoming = this.incoming.get(id);
+            if (incoming !== undefined) incoming.arrived = resolve;
+            this.post({ type: 'pull', id });
+          }),
+        cancel: () => {
+          if (this.incoming.delete(id)) this.post({ type: 'cancel', id });
+        },
+      },
+      { highWaterMark: 0 },
+    );
+  }
+
+  /** Sends the stream as it is pulled. `ended` gets the stream's error, or null. Throws if the stream is locked. */
+  write(id: number, stream: ReadableStream<unknown>, ended: (error: unknown) => void): void {
+    this.outgoing.set(id, { reader: stream.getReader(), ended });
+  }
+
+  /** Ends both bodies of the id. Whoever still reads one gets `reason`. */
+  close(id: number, reason: () => unknown): void {
+    const incoming = this.incoming.get(id);
+    if (this.incoming.delete(id)) incoming?.controller.error(reason());
+    this.cancel(id);
+  }
+
+  receive(message: BodyMessage): void {
+    const { id } = message;
+    if (message.type === 'pull') return void this.sendNext(id);
+    if (message.type === 'cancel') return this.cancel(id);
+    const incoming = this.incoming.get(id);
+    if (incoming === undefined) return;
+    if (message.type === 'chunk') incoming.controller.enqueue(message.data);
+    else if (message.error === '') incoming.controller.close();
+    else incoming.controller.error(new TypeError(`the body is incomplete: ${message.error}`));
+    if (message.type === 'end') this.incoming.delete(id);
+    incoming.arrived();
+  }
+
+  private async sendNext(id: number): Promise<void> {
+    const outgoing = this.outgoing.get(id);
+    if (outgoing === undefined) return;
+    try {
+      const { done, value } = await outgoing.reader.read();
+      if (!this.outgoing.has(id)) return;
+      if (done) return this.end(id, outgoing, null);
+      const data = bytesOf(value);
+      this.post({ type: 'chunk', id, data }, [data.buffer]);
+    } catch (error) {
+      if (this.outgoing.has(id)) this.end(id, outgoing, error ?? new Error('the stream failed'));
+    }
+  }
+
+  private end(id: number, { ended }: Outgoing, error: unknown): void {
+    this.outgoing.delete(id);
+    this.post({ type: 'end', id, error: error === null ? '' : 'the stream of the function failed' });
+    ended(error);
+  }
+
+  private cancel(id: number): void {
+    const outgoing = this.outgoing.get(id);
+    if (outgoing === undefined) return;
+    this.outgoing.delete(id);
+    // The stream may have failed already, which nobody is left to hear.
+    outgoing.reader.cancel().catch(() => {});
+    outgoing.ended(null);
+  }
+}
+
+const encoder = new TextEncoder();
+
+/** Always a copy. Strings are accepted although the standard does not, because people enqueue them. */
+function bytesOf(chunk: unknown): Uint8Array<ArrayBuffer> {
+  if (typeof chunk === 'string') return encoder.encode(chunk);
+  if (chunk instanceof Uint8Array) return new Uint8Array(chunk);
+  throw new TypeError('a chunk of a body must be a Uint8Array or a string');
+}

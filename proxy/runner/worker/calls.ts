@@ -1,0 +1,186 @@
+// Calls the function and posts what it returns. A call is done when its response has been sent and the promises of
+// `waitUntil` have settled, or when the main thread says that its time is up.
+
+import type { Bodies } from './bodies.ts';
+import { EventError } from './cloud-events.ts';
+import { callWithEvents } from './event-calls.ts';
+import { cell, type CallMessage, type Post, type WorkerData } from './messages.ts';
+import { LocatedError, type Output } from './output.ts';
+import { incomingRequest, readResponse, type RequestParts } from './web-classes.ts';
+
+/** Gets a `Request`, or an event with `invoke: cloudevent`. */
+export type Handler = (input: unknown, context: Context) => unknown;
+
+interface CallKit {
+  readonly post: Post;
+  readonly bodies: Bodies;
+  readonly output: Output;
+}
+
+export class Calls {
+  private readonly handler: Handler;
+  private readonly data: WorkerData;
+  private readonly kit: CallKit;
+  private readonly running = new Map<number, Call>();
+
+  constructor(handler: Handler, data: WorkerData, kit: CallKit) {
+    this.handler = handler;
+    this.data = data;
+    this.kit = kit;
+  }
+
+  start(message: CallMessage): void {
+    const { id } = message;
+    // While this thread was busy, the main thread may have given the call to another worker.
+    if (Atomics.compareExchange(this.data.cells, cell.claimed, id - 1, id) !== id - 1) return;
+    const call = new Call(message, this.kit, this.running);
+    this.running.set(id, call);
+    void this.run(call);
+  }
+
+  abort(id: number, timedOut: boolean): void {
+    this.running.get(id)?.abort(timedOut);
+  }
+
+  private async run(call: Call): Promise<void> {
+    const { handler, data } = this;
+    const request = incomingRequest(call);
+    const context = new Context(call, request, data);
+    try {
+      call.answer(
+        await (data.invoke === 'http'
+          ? handler(request, context)
+          : callWithEvents(request, (event) => handler(event, context), { data, output: this.kit.output })),
+      );
+    } catch (error) {
+      call.fail(error);
+    }
+  }
+}
+
+class Call implements RequestParts {
+  readonly message: CallMessage;
+  private readonly kit: CallKit;
+  private readonly running: Map<number, Call>;
+  private controller: AbortController | null = null;
+  /** The response, and each promise of `waitUntil`. */
+  private pending = 1;
+  private aborted = false;
+
+  constructor(message: CallMessage, kit: CallKit, running: Map<number, Call>) {
+    this.message = message;
+    this.kit = kit;
+    this.running = running;
+  }
+
+  signal(): AbortSignal {
+    return (this.controller ??= new AbortController()).signal;
+  }
+
+  stream(): ReadableStream<Uint8Array> {
+    return this.kit.bodies.read(this.message.id);
+  }
+
+  /** The first value, without building the request's `Headers`. */
+  header(name: string): string {
+    const fields = this.message.headers.split('\n');
+    const index = fields.findIndex((text, i) => i % 2 === 0 && text.toLowerCase() === name);
+    return index === -1 ? '' : (fields[index + 1] ?? '');
+  }
+
+  answer(result: unknown): void {
+    const { id } = this.message;
+    const response = readResponse(result);
+    if (response === null) return this.answerNothing(result);
+    const { answer, stream } = response;
+    if (this.aborted) {
+      // A failed stream has nobody left to tell.
+      stream?.cancel().catch(() => {});
+      return this.settle();
+    }
+    if (stream !== null) this.kit.bodies.write(id, stream, (error) => this.settle(error));
+    const done = stream === null && this.pending === 1;
+    this.kit.post({ type: 'answer', id, answer, done });
+    if (done) this.end();
+    else if (stream === null) this.settle();
+  }
+
+  fail(error: unknown): void {
+    const { id } = this.message;
+    const refused = error instanceof EventError;
+    const detail = refused ? error.message : '';
+    this.kit.post({ type: 'failed', id, failure: refused ? error.failure : 'Threw', detail });
+    // A function that passes its signal on fails with the signal's reason, which is no fault of its own.
+    this.settle(refused || (this.aborted && error === this.signal().reason) ? null : (error ?? String(error)));
+  }
+
+  waitUntil(work: unknown): void {
+    this.pending++;
+    Promise.resolve(work).then(
+      () => this.settle(),
+      (error: unknown) => this.settle(error),
+    );
+  }
+
+  abort(timedOut: boolean): void {
+    const reason = timedOut
+      ? new DOMException('the call has reached its time limit', 'TimeoutError')
+      : new DOMException('the client has disconnected', 'AbortError');
+    this.aborted = true;
+    (this.controller ??= new AbortController()).abort(reason);
+    this.kit.bodies.close(this.message.id, () => reason);
+    if (timedOut) this.end();
+  }
+
+  private answerNothing(result: unknown): void {
+    const returned = result === undefined || result === null ? 'nothing' : `a value of type ${typeof result}`;
+    this.kit.post({ type: 'failed', id: this.message.id, failure: 'NoResponse', detail: '' });
+    const remedy = 'return `new Response(text)` or `Response.json(value)`';
+    this.settle(new LocatedError(`the function returned ${returned}; ${remedy}`, 0));
+  }
+
+  private settle(error: unknown = null): void {
+    if (error !== null) this.kit.output.error(error, this.header('x-request-id'));
+    if (--this.pending === 0 && this.end()) this.kit.post({ type: 'done', id: this.message.id });
+  }
+
+  /** False if the call had ended already. */
+  private end(): boolean {
+    const { id, body } = this.message;
+    if (body === true) this.kit.bodies.close(id, () => new TypeError('the call has ended before its body was read'));
+    return this.running.delete(id);
+  }
+}
+
+/** The second argument of a function; docs/inline-functions.md describes it. */
+class Context {
+  readonly #call: Call;
+  readonly request: Request;
+  readonly name: string;
+  readonly namespace: string;
+  readonly revision: string;
+  readonly deadline: number;
+  readonly env = process.env;
+
+  constructor(call: Call, request: Request, { name, namespace, revision }: WorkerData) {
+    this.#call = call;
+    this.request = request;
+    this.name = name;
+    this.namespace = namespace;
+    this.revision = revision;
+    this.deadline = call.message.deadline;
+  }
+
+  get requestId(): string {
+    return this.#call.header('x-request-id');
+  }
+
+  get signal(): AbortSignal {
+    return this.#call.signal();
+  }
+
+  /** Bound, so that it can be destructured. */
+  get waitUntil(): (work: unknown) => void {
+    return (work) => this.#call.waitUntil(work);
+  }
+}

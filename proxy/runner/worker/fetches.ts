@@ -1,0 +1,121 @@
+// A function's `fetch`. The worker has no network: the main thread sends each request, also each one of a redirect, and
+// applies the connect policy (../fetch-broker.ts). Redirects and content codings follow the Fetch standard.
+
+import type { Bodies } from './bodies.ts';
+import type { Answer, Post, ToWorker } from './messages.ts';
+import { pairsOf, type RequestInput } from './web-classes.ts';
+
+type Outcome = Extract<ToWorker, { type: 'fetched' | 'fetchFailed' }>;
+
+interface Hop {
+  readonly url: URL;
+  readonly method: string;
+  readonly headers: Headers;
+  readonly body: Uint8Array<ArrayBuffer> | ReadableStream<unknown> | null;
+}
+
+const NodeResponse = Response;
+const nodeFetch = fetch;
+const mostRedirects = 20;
+/** A longer body of another request is passed on as a stream, which a redirect cannot repeat. */
+const mostBuffered = 1024 * 1024;
+const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
+const codings = new Map<string, ConstructorParameters<typeof DecompressionStream>[0]>([
+  ['gzip', 'gzip'],
+  ['x-gzip', 'gzip'],
+  ['deflate', 'deflate'],
+  ['br', 'brotli'],
+]);
+
+export class Fetches {
+  private readonly post: Post;
+  private readonly bodies: Bodies;
+  private readonly waiting = new Map<number, (outcome: Outcome) => void>();
+  private lastId = 0;
+
+  constructor(post: Post, bodies: Bodies) {
+    this.post = post;
+    this.bodies = bodies;
+  }
+
+  async fetch(input: RequestInput, init?: RequestInit): Promise<Response> {
+    const request = new Request(input, init);
+    if (request.url.startsWith('data:')) return nodeFetch(request.url);
+    const { method, signal, redirect } = request;
+    const headers = new Headers(request.headers);
+    const length = Number(headers.get('content-length') ?? Infinity);
+    const streams = (init?.body ?? null) === null || init?.body instanceof ReadableStream;
+    const buffers = request.body !== null && (!streams || length <= mostBuffered);
+    const body = buffers ? new Uint8Array(await request.arrayBuffer()) : request.body;
+    let hop: Hop = { url: new URL(request.url), method, headers, body };
+    for (let followed = 0; ; followed++) {
+      const response = await this.send(hop, signal);
+      const location = redirects.has(response.status) ? response.headers.get('location') : null;
+      if (location === null || redirect === 'manual') {
+        return Object.defineProperties(response, { url: { value: hop.url.href }, redirected: { value: followed > 0 } });
+      }
+      await response.body?.cancel();
+      if (redirect === 'error') throw failed('unexpected redirect');
+      if (followed === mostRedirects) throw failed(`more than ${mostRedirects} redirects`);
+      hop = redirected(hop, response.status, location);
+    }
+  }
+
+  receive(outcome: Outcome): void {
+    this.waiting.get(outcome.id)?.(outcome);
+  }
+
+  private async send({ url, method, headers, body }: Hop, signal: AbortSignal): Promise<Response> {
+    signal.throwIfAborted();
+    const id = --this.lastId;
+    const { promise, resolve } = Promise.withResolvers<Outcome | null>();
+    this.waiting.set(id, resolve);
+    const abort = (): void => {
+      this.post({ type: 'abortFetch', id });
+      this.bodies.close(id, () => signal.reason);
+      resolve(null);
+    };
+    signal.addEventListener('abort', abort, { once: true });
+    const streams = body instanceof ReadableStream;
+    if (streams) this.bodies.write(id, body, () => {});
+    this.post({ type: 'fetch', id, method, url: url.href, headers: [...headers].flat(), body: streams ? true : body });
+    const outcome = await promise;
+    this.waiting.delete(id);
+    if (outcome === null) throw signal.reason;
+    if (outcome.type === 'fetchFailed') throw failed(outcome.message, outcome.code);
+    return this.responseOf(id, outcome.answer);
+  }
+
+  private responseOf(id: number, { status, statusText, headers: fields, body }: Answer): Response {
+    const headers = new Headers(pairsOf(fields));
+    if (body === null) return new NodeResponse(null, { status, statusText, headers });
+    let stream = this.bodies.read(id);
+    const coding = codings.get(headers.get('content-encoding')?.toLowerCase() ?? '');
+    if (coding !== undefined) {
+      stream = stream.pipeThrough(new DecompressionStream(coding) as TransformStream<Uint8Array, Uint8Array>);
+      // The function may return this response, whose headers must then describe the decoded body.
+      for (const name of ['content-encoding', 'content-length']) headers.delete(name);
+    }
+    return new NodeResponse(stream, { status, statusText, headers });
+  }
+}
+
+function redirected(from: Hop, status: number, location: string): Hop {
+  const url = URL.parse(location, from.url.href);
+  if (url === null) throw failed('a redirect to an invalid URL');
+  const headers = new Headers(from.headers);
+  if (url.origin !== from.url.origin) {
+    for (const name of ['authorization', 'cookie', 'proxy-authorization']) headers.delete(name);
+  }
+  if ((status === 303 && from.method !== 'HEAD') || (status < 303 && from.method === 'POST')) {
+    for (const name of ['encoding', 'language', 'location', 'type']) headers.delete(`content-${name}`);
+    return { url, method: 'GET', headers, body: null };
+  }
+  if (from.body instanceof ReadableStream) throw failed('a redirect cannot repeat a streamed body');
+  return { ...from, url, headers };
+}
+
+/** The same shape as the errors of Node's `fetch`. */
+function failed(message: string, code = ''): TypeError {
+  return new TypeError('fetch failed', { cause: Object.assign(new Error(message), code === '' ? {} : { code }) });
+}

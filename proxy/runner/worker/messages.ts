@@ -1,0 +1,102 @@
+// What the runner's main thread and a function's worker say to each other. Calls have positive ids, which the main thread
+// counts; requests of `fetch` have negative ones, which the worker counts. So an id has at most one body in each direction.
+//
+// A body is pulled: its receiver asks for one chunk at a time. Chunks are always copies, because posting a view would
+// hand over its whole buffer, with the bytes of other requests.
+
+import type { FunctionContent, RunnerFailure } from '#proxy/contract/function-unit.ts';
+import type { LogLevel } from '#proxy/process/log.ts';
+
+export interface WorkerData extends Pick<FunctionContent, 'namespace' | 'name' | 'revision' | 'invoke' | 'triggers'> {
+  /** JavaScript, with the lines and columns of the source. */
+  readonly code: string;
+  /** Built-in modules beyond the usual ones. */
+  readonly granted: readonly string[];
+  readonly cells: Int32Array;
+}
+
+/** Indexes of `cells`, which both threads can read while the worker is busy. */
+export const cell = {
+  /** The id of the last call that the worker has started, or that the main thread has taken back. */
+  claimed: 0,
+  /** The last ping that the worker has seen. */
+  pong: 1,
+} as const;
+
+/** The whole body, none, or `true` if it has to be pulled. */
+export type Payload = string | Uint8Array<ArrayBuffer> | null | true;
+
+export type BodyMessage =
+  | { readonly type: 'pull'; readonly id: number }
+  | { readonly type: 'cancel'; readonly id: number }
+  | { readonly type: 'chunk'; readonly id: number; readonly data: Uint8Array<ArrayBuffer> }
+  /** `error`: `` = the body is complete. */
+  | { readonly type: 'end'; readonly id: number; readonly error: string };
+
+export interface CallMessage {
+  readonly type: 'call';
+  readonly id: number;
+  readonly method: string;
+  readonly url: string;
+  /** Names and values in turn, separated by line feeds: one string is posted faster than many. */
+  readonly headers: string;
+  readonly body: Exclude<Payload, string>;
+  /** Milliseconds since 1970. */
+  readonly deadline: number;
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly statusText: string;
+  /** Names and values in turn. */
+  readonly headers: readonly string[];
+  readonly body: Payload;
+}
+
+export interface FetchMessage {
+  readonly type: 'fetch';
+  readonly id: number;
+  readonly method: string;
+  readonly url: string;
+  readonly headers: readonly string[];
+  readonly body: Exclude<Payload, string>;
+}
+
+/** A text, and the place in the function's source that it comes from; 0 = unknown. */
+export interface Located {
+  readonly text: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+export interface LogMessage extends Located {
+  readonly type: 'log';
+  readonly level: LogLevel;
+  readonly event: 'output' | 'error';
+  readonly requestId: string;
+  /** Lines that were dropped before this one. */
+  readonly dropped: number;
+}
+
+export type ToWorker =
+  | BodyMessage
+  | CallMessage
+  | { readonly type: 'abort'; readonly id: number; readonly timedOut: boolean }
+  | { readonly type: 'ping'; readonly number: number }
+  | { readonly type: 'fetched'; readonly id: number; readonly answer: Answer }
+  | { readonly type: 'fetchFailed'; readonly id: number; readonly message: string; readonly code: string };
+
+export type FromWorker =
+  | BodyMessage
+  | FetchMessage
+  | LogMessage
+  | { readonly type: 'loading' }
+  | { readonly type: 'loaded' }
+  | { readonly type: 'loadFailed'; readonly fault: Located }
+  /** `done`: nothing of the call is left to do. Otherwise a message `done` follows. */
+  | { readonly type: 'answer'; readonly id: number; readonly answer: Answer; readonly done: boolean }
+  | { readonly type: 'failed'; readonly id: number; readonly failure: RunnerFailure; readonly detail: string }
+  | { readonly type: 'done'; readonly id: number }
+  | { readonly type: 'abortFetch'; readonly id: number };
+
+export type Post = (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void;

@@ -1,0 +1,96 @@
+// What `--permission` leaves open, closed. It denies files, processes, threads, addons and the network. But a worker could
+// still signal processes, read the runner's environment from `process.report`, and talk to other workers. Modules are
+// allowed by a list, so that one which a later Node adds stays out.
+
+import { registerHooks } from 'node:module';
+import type { WorkerData } from './messages.ts';
+import { LocatedError, sourceScheme } from './output.ts';
+
+const usualModules = [
+  'assert',
+  'assert/strict',
+  'async_hooks',
+  'buffer',
+  'crypto',
+  'events',
+  'path',
+  'path/posix',
+  'process',
+  'querystring',
+  'stream',
+  'stream/consumers',
+  'stream/promises',
+  'stream/web',
+  'string_decoder',
+  'timers',
+  'timers/promises',
+  'url',
+  'util',
+  'util/types',
+  'zlib',
+];
+
+const removedFromProcess = [
+  '_debugEnd',
+  '_debugProcess',
+  '_getActiveHandles',
+  '_getActiveRequests',
+  '_kill',
+  '_linkedBinding',
+  '_rawDebug',
+  'binding',
+  'dlopen',
+  'execve',
+  'kill',
+  'loadEnvFile',
+  'report',
+];
+
+/** They would connect without the runner's connect policy, or share state with other functions. */
+const removedGlobals = ['BroadcastChannel', 'EventSource', 'WebSocket', 'localStorage', 'sessionStorage'];
+
+export function restrictGlobals(granted: readonly string[]): void {
+  const builtin = process.getBuiltinModule.bind(process);
+  const allows = allowList(granted);
+  // `node:process` copies its named exports when it is first imported, which is after this.
+  for (const name of removedFromProcess) Reflect.deleteProperty(process, name);
+  for (const name of removedGlobals) Reflect.deleteProperty(globalThis, name);
+  Reflect.deleteProperty(Object.getPrototypeOf(navigator) as object, 'locks');
+  Reflect.set(process, 'getBuiltinModule', (name: unknown) => {
+    const allowed = allows(String(name));
+    return allowed === null ? undefined : builtin(allowed);
+  });
+}
+
+/** From here on, nothing else can be imported than the allowed modules. */
+export function loadFunction({ namespace, name, code, granted }: WorkerData): Promise<{ readonly default?: unknown }> {
+  const url = `${sourceScheme}${namespace}/${name}`;
+  const allows = allowList(granted);
+  registerHooks({
+    resolve(specifier) {
+      const allowed = specifier === url ? url : allows(specifier);
+      if (allowed === null) throw refusal(specifier, code);
+      return { url: allowed, shortCircuit: true };
+    },
+    load: (loaded, context, next) =>
+      loaded === url ? { format: 'module', source: code, shortCircuit: true } : next(loaded, context),
+  });
+  return import(url) as Promise<{ readonly default?: unknown }>;
+}
+
+/** The result maps a specifier to its module's URL, or to null. */
+function allowList(granted: readonly string[]): (specifier: string) => string | null {
+  // A table without a prototype: the function can replace the methods of Set and Array.
+  const table = Object.create(null) as Record<string, string | undefined>;
+  for (const name of [...usualModules, ...granted]) table[name] = table[`node:${name}`] = `node:${name}`;
+  return (specifier) => table[specifier] ?? null;
+}
+
+function refusal(specifier: string, code: string): LocatedError {
+  const remedy = /^(node:)?(https?|http2|net|tls|dns|dgram)$/.test(specifier)
+    ? 'use `fetch`'
+    : 'a function is one module that can import some built-in ones, such as `node:crypto`; bundle packages into it';
+  const quoted = [`'${specifier}'`, `"${specifier}"`];
+  const line = code.split('\n').findIndex((text) => quoted.some((form) => text.includes(form))) + 1;
+  return new LocatedError(`cannot import \`${specifier}\`: ${remedy}`, line);
+}

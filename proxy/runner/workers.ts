@@ -1,0 +1,87 @@
+// All workers of a runner, and the bounds that they share: their number, and the memory of the process. When the process grows,
+// each worker is asked for the size of its heap and buffers, and one above its limit is ended. If the process still stays
+// above its bound, it has to restart.
+
+import { setFlagsFromString } from 'node:v8';
+import type { Log } from '#proxy/process/log.ts';
+import { FunctionWorker, type WorkerOptions, type WorkerOwner } from './function-worker.ts';
+
+/** Growth of the process after which the workers are checked. */
+const stepBytes = 16 * 1024 * 1024;
+const checkEveryMs = 5000;
+/** Time for ended workers to give their memory back. */
+const overForMs = 1000;
+
+export interface WorkersOptions extends WorkerOptions {
+  readonly log: Log;
+  readonly maxWorkers: number;
+  /** Bytes of resident memory. */
+  readonly memory: number;
+  /** The process stays above `memory`. Called once. */
+  readonly onExhausted: (bytes: number) => void;
+}
+
+export class Workers {
+  readonly log: Log;
+  private readonly options: WorkersOptions;
+  private readonly all = new Set<FunctionWorker>();
+  private checked = { bytes: 0, at: 0 };
+  private overSince: number | null = null;
+
+  constructor(options: WorkersOptions) {
+    this.options = options;
+    this.log = options.log;
+    // The size of a heap only says what its function uses if little of it is garbage.
+    setFlagsFromString('--heap-growing-percent=40');
+    setFlagsFromString('--initial-old-space-size=16');
+  }
+
+  get hasRoom(): boolean {
+    return this.all.size < this.options.maxWorkers;
+  }
+
+  /** Whether any worker still has a call. */
+  get busy(): boolean {
+    return [...this.all].some(({ load }) => load > 0);
+  }
+
+  /** Ends the workers that have been idle longest. False if too few are idle. */
+  makeRoom(): boolean {
+    if (this.hasRoom) return true;
+    for (const worker of this.idle().toSorted((a, b) => a.usedAt - b.usedAt)) if (!this.hasRoom) worker.retire();
+    return this.hasRoom;
+  }
+
+  start(owner: WorkerOwner): FunctionWorker {
+    const worker = new FunctionWorker(owner, this.options);
+    this.all.add(worker);
+    return worker;
+  }
+
+  forget(worker: FunctionWorker): void {
+    this.all.delete(worker);
+  }
+
+  /** Called ten times a second. */
+  watchMemory(now: number): void {
+    const bytes = process.memoryUsage.rss();
+    if (bytes >= this.checked.bytes + stepBytes || now - this.checked.at >= checkEveryMs) {
+      this.checked = { bytes, at: now };
+      for (const worker of this.all) void worker.checkMemory();
+    }
+    this.checked.bytes = Math.min(this.checked.bytes, bytes);
+    if (this.overSince === Infinity) return;
+    this.overSince = bytes > this.options.memory ? (this.overSince ?? now) : null;
+    if (this.overSince === null || now - this.overSince < overForMs) return;
+    this.overSince = Infinity;
+    this.options.onExhausted(bytes);
+  }
+
+  endAll(): void {
+    for (const worker of this.all) worker.end('idle', '');
+  }
+
+  private idle(): FunctionWorker[] {
+    return [...this.all].filter(({ state, load }) => state === 'ready' && load === 0);
+  }
+}
