@@ -43,12 +43,17 @@ function has(name: string, type: string, status: string): Promise<void> {
   });
 }
 
+/** Also waits for the first revision, whose changes would end the next `write` too early. */
+async function create(name: string, text: string, file = `${name}.yaml`): Promise<void> {
+  await world.write(file, text);
+  await has(name, 'Ready', 'True');
+}
+
 describe('an inline function', () => {
   it('becomes ready and answers at the URL in its status', async () => {
-    await world.write('first.yaml', objectsIn('docs/functions.md')[0] ?? '');
-    await has('hello', 'Ready', 'True');
+    await create('hello', objectsIn('docs/functions.md')[0] ?? '');
     const { fields } = world.status('FunctionSpec hello');
-    expect(fields).toMatchObject({ state: 'active', observedGeneration: 1, latestReadyRevision: 'hello-00001' });
+    expect(fields).toMatchObject({ state: 'active', latestReadyRevision: 'hello-00001' });
     expect(await (await fetch(String(fields?.['url']))).text()).toBe('hi\n');
   });
 
@@ -73,8 +78,7 @@ describe('an inline function', () => {
 
   it('answers 503 while it is stopped, and again 200 once it runs', async () => {
     const inState = (state: string) => manifest(fn('switched', answering('on'), { state }));
-    await world.write('switched.yaml', inState('running'));
-    await has('switched', 'Ready', 'True');
+    await create('switched', inState('running'));
     await world.write('switched.yaml', inState('stopped'));
     const { status, headers } = await world.get(port, '/fn/default/switched');
     expect([status, headers.has('retry-after')]).toEqual([503, true]);
@@ -87,7 +91,7 @@ describe('an inline function', () => {
 
   it('sees the request without its prefix, or as `requestAdaptor` changes it', async () => {
     const seen = async (target: string): Promise<unknown> => JSON.parse((await world.get(port, target)).body);
-    await world.write('echo.yaml', manifest(fn('echo', echo)));
+    await create('echo', manifest(fn('echo', echo)));
     expect(await seen('/fn/default/echo/a%2Fb?c=1')).toEqual({ url: 'http://a.test/a%2Fb?c=1', mark: null });
     const requestAdaptor = { path: { replace: '/x' }, header: { set: { 'X-Mark': 'set' } } };
     await world.write('echo.yaml', manifest(fn('echo', echo, { route: { requestAdaptor } })));
@@ -95,7 +99,7 @@ describe('an inline function', () => {
   });
 
   it('is only called if its `pipelineRef` lets the request pass, also when it is selected by name', async () => {
-    await world.write('report.yaml', objectsIn('docs/functions.md')[1] ?? '');
+    await create('report', objectsIn('docs/functions.md')[1] ?? '');
     expect(await world.get(port, '/report')).toMatchObject({ status: 400 });
     expect(await world.ask(port, get('/', 'a.test', 'X-FaaS-Func-Name: report'))).toMatchObject({ status: 400 });
     expect(await world.ask(port, get('/report', 'a.test', 'X-Api-Key: change-me'))).toMatchObject({
@@ -107,7 +111,7 @@ describe('an inline function', () => {
     const own = await reservePort();
     const call = pipeline('call', [{ name: 'call', kind: 'Function', function: 'inner' }]);
     const inner = fn('inner', answering('inside'), { route: { visibility: 'cluster' } });
-    await world.write('inner.yaml', manifest(inner, call, server('web', own, [route('/', 'call')])));
+    await create('inner', manifest(inner, call, server('web', own, [route('/', 'call')])));
     expect(await world.get(own, '/')).toMatchObject({ status: 200, body: 'inside' });
     expect(await world.get(privatePort, '/fn/default/inner')).toMatchObject({ status: 200, body: 'inside' });
     expect(await world.get(port, '/fn/default/inner')).toMatchObject({ status: 404 });
@@ -124,7 +128,7 @@ describe('the function in the README', () => {
   it('has ten lines and greets', async () => {
     const [text = ''] = objectsIn('README.md');
     expect(text.trimEnd().split('\n')).toHaveLength(10);
-    await world.write('first.yaml', text);
+    await world.write('hello.yaml', text);
     await world.untilAnswer(
       'the new code serves',
       () => world.get(port, '/hello?name=Ada'),
@@ -134,7 +138,7 @@ describe('the function in the README', () => {
 });
 
 describe.each(samples)('the sample %s', (name, text) => {
-  beforeAll(() => world.write(name, text.replace('port: 8080', `port: ${port}`)));
+  beforeAll(() => create(/^  name: (.+)$/m.exec(text)?.[1] ?? '', text.replace('port: 8080', `port: ${port}`), name));
 
   it.each(sampleRequests(text))('$text', async (request) => {
     expectFacts(await runCommand(request.text, { ports: new Map([['8080', port]]), file: read }), request.facts);

@@ -189,6 +189,8 @@ describe('the route of a function', () => {
     ['PipelineInvalid', { route: { pipelineRef: { name: 'broken' } } }],
     ['UnknownProtectingField', { route: { piplineRef: { name: 'auth' } } }],
     ['InvalidField', { timeout: 'soon' }],
+    ['InvalidSource', { source: { inline: 'export default (' } }],
+    ['ValueNotFound', { source: { configMapRef: { name: 'none', key: 'a' } } }],
     ['InvalidScale', { scale: { min: 3, max: 2 } }],
   ])('stays in the table and answers 503 after %s', (code, spec) => {
     const { codes, paths } = compiled([fn('a', spec), rawObject('Pipeline', 'broken', { filters: [] })]);
@@ -303,11 +305,11 @@ describe('the environment of an inline function', () => {
   });
 
   it('is never taken from another namespace, and the revision does not run without it', () => {
-    const { names, codes } = compiled([
+    const { names, codes, paths } = compiled([
       ...objects,
       rawObject('Secret', 'keys', { stringData: { token: 's' } }, { namespace: 'other' }),
     ]);
-    expect(codes('a')).toEqual(['ValueNotFound']);
+    expect([codes('a'), paths('a')[0]?.pipeline]).toEqual([['ValueNotFound'], null]);
     expect(names('function')).toEqual([]);
   });
 });

@@ -46,7 +46,7 @@ export const functionCell: CellKind<Output> = {
     const pipeline = target === null ? null : routePipeline(read, object.spec.route, target.source);
     const parts = [
       pipeline,
-      target !== null && object.spec.runtime === 'inline' ? runnerUnits(read, object, source) : null,
+      !object.spec.refused && object.spec.runtime === 'inline' ? runnerUnits(read, object, source) : null,
       routeUnits(read, object, source, pipeline?.name ?? null),
     ].filter((part) => part !== null);
     return {

@@ -34,7 +34,7 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
   const spare = [...revisions.filter(({ ready }) => ready).slice(-2), ...revisions.slice(-1)];
   const units: CompiledUnit[] = [];
   for (const revision of new Set([...called, ...spare.map(({ name }) => name)])) {
-    const template = find(read, 'ControllerRevision', namespace, revision)?.object?.spec.data;
+    const template = templateNamed(read, namespace, revision);
     if (template === undefined) continue;
     const {
       env,
@@ -64,6 +64,23 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
     else units.push(made);
   }
   return { units, diagnostics };
+}
+
+/** False if no revision that would be called can run until something is corrected. Requests must not wait for that. */
+export function canRun(read: Reader, object: InlineFunction): boolean {
+  const { namespace, spec } = object;
+  const shares = sharesOf(spec.traffic, revisionsOf(read, object));
+  const isComplete = (template: FunctionTemplate | undefined): boolean =>
+    template !== undefined && environmentOf(read, namespace, template).missing.length === 0;
+  if (shares.length > 0) return shares.some(({ name }) => isComplete(templateNamed(read, namespace, name)));
+  const code = spec.source?.inline;
+  return (
+    (code === undefined || codeFault(code) === '') && sourceFindings(read, object).length === 0 && isComplete(spec)
+  );
+}
+
+function templateNamed(read: Reader, namespace: string, revision: string): FunctionTemplate | undefined {
+  return find(read, 'ControllerRevision', namespace, revision)?.object?.spec.data;
 }
 
 function settingsOf(

@@ -12,6 +12,7 @@ import { find, objects, type Parsed } from '../inputs.ts';
 import type { Place } from '../references.ts';
 import { functionOptions } from './options.ts';
 import { type RevisionClaim, revisionsOf, sharesOf } from './revisions.ts';
+import { canRun } from './runner-units.ts';
 
 export interface FunctionTarget {
   readonly spec: ExpandedFunction;
@@ -29,6 +30,7 @@ export const functionTargetCell: CellKind<FunctionTarget | null> = {
     if (parsed === null || parsed.object === null || parsed.object.spec.refused) return null;
     const { object, source } = parsed;
     const { runtime, state, timeout, coldStart, retry, async } = object.spec;
+    if (runtime === 'inline' && !canRun(read, object)) return null;
     const revisions = revisionsOf(read, object);
     const spec = expandedFunctionSchema.spec.parse({
       function: object.name,
