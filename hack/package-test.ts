@@ -38,6 +38,7 @@ try {
   const [first] = bins;
   oldNode(path.join(work, 'tarball', 'node_modules', 'easegress', 'dist', 'easegress.js'));
   await ownFilter(path.join(work, 'tarball'));
+  await inlineFunction(first ?? '');
   for (const bin of bins) await serve(bin, bin === first ? '0' : '2');
   console.log(`package: ${bins.length + 1} passed, 0 failed`);
 } finally {
@@ -189,10 +190,37 @@ filters:
   console.log(`${path.relative(work, bin)}: served with ${threads} threads and ended with 0`);
 }
 
-async function firstAnswer(port: number): Promise<string> {
+/** The command starts itself again as the runner, whose workers get their code from the bundle. */
+async function inlineFunction(bin: string): Promise<void> {
+  const [port, tlsPort] = [await reservePort(), await reservePort()];
+  const file = path.join(work, 'function.yaml');
+  const source = { inline: 'export default (request: Request) => new Response(request.method)' };
+  const spec = { runtime: 'inline', source, route: { hosts: ['localhost'], path: '/' } };
+  const object = { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'FunctionSpec', metadata: { name: 'a' }, spec };
+  writeFileSync(file, JSON.stringify(object));
+  const flags = [
+    `--ingress-ports=${port},${tlsPort}`,
+    '--threads=0',
+    '--admin=127.0.0.1:0',
+    '--debug-port=0',
+    '--grace=0s',
+  ];
+  const child = spawn(bin, ['run', '-f', file, ...flags], { cwd: work, stdio: 'inherit' });
+  const closed = new Promise<number | null>((resolve) => child.once('close', resolve));
+  try {
+    const body = await firstAnswer(port, 'localhost');
+    if (body !== 'GET') throw new Error(`the function answered ${body}`);
+  } finally {
+    child.kill('SIGINT');
+  }
+  const code = await Promise.race([closed, sleep(60_000, 'late' as const)]);
+  if (code !== 0) throw new Error(`it ended with ${code}`);
+}
+
+async function firstAnswer(port: number, host = '127.0.0.1'): Promise<string> {
   for (let tries = 0; tries < 1200; tries++) {
     try {
-      const response = await fetch(`http://127.0.0.1:${port}/`);
+      const response = await fetch(`http://${host}:${port}/`);
       if (response.status === 200) return await response.text();
     } catch {
       // not listening yet

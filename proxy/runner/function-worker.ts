@@ -60,6 +60,8 @@ export interface WorkerOwner {
 export class FunctionWorker implements CallHolder {
   state: 'starting' | 'ready' | 'blocked' | 'ended' = 'starting';
   retired = false;
+  /** The thread runs until V8 has stopped it, which is some time after `ended`. */
+  running = true;
   /** When it last had a call, or was started. */
   usedAt = performance.now();
   private readonly owner: WorkerOwner;
@@ -123,7 +125,10 @@ export class FunctionWorker implements CallHolder {
       if (error.code === 'ERR_WORKER_OUT_OF_MEMORY') this.outOfMemory();
       else this.end('exited', `the worker has failed: ${error.message}`);
     });
-    this.thread.on('exit', (code) => this.end('exited', `the function called process.exit(${code})`));
+    this.thread.on('exit', (code) => {
+      this.running = false;
+      this.end('exited', `the function called process.exit(${code})`);
+    });
   }
 
   get load(): number {

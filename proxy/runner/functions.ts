@@ -182,7 +182,7 @@ export class Functions implements UnitSink, Disposable {
       revision.look(now);
       if (revision.closing && revision.workers.size + revision.queue.size === 0) this.open.delete(revision);
     }
-    this.workers.watchMemory(now);
+    this.workers.look(now);
     this.retryUnknown(now);
     for (const entry of this.entries.values())
       if (entry.retry !== null && now >= entry.retry.at) void this.reload(entry);

@@ -7,9 +7,10 @@ let running = 0;
 export default async (request) => {
   const { pathname } = new URL(request.url);
   if (pathname === '/loop') { console.log('looping'); for (;;); }
+  if (pathname === '/optimised') for (;;) new Array(1000).fill(0.5);
   if (pathname === '/promises') for (;;) await null;
   if (pathname === '/never') await new Promise(() => {});
-  if (pathname === '/heap') for (;;) kept.push({ text: 'a' + kept.length });
+  if (pathname === '/heap') for (;;) kept.push(new Array(1000).fill(0.5));
   if (pathname === '/array') for (;;) kept.push(1.5);
   if (pathname === '/garbage') for (let i = 0; i < 200; i++) kept[i % 20] = new Array(130_000).fill(0.5);
   if (pathname === '/buffers') { for (let i = 0; i < 16; i++) kept.push(Buffer.alloc(10_000_000, 1)); for (;;); }
@@ -36,6 +37,12 @@ async function failure(name: string, path: string): Promise<string> {
   return `${response.status} ${response.headers.get('easegress-function-error')}`;
 }
 
+async function cpuMsOfAPause(): Promise<number> {
+  const before = process.cpuUsage();
+  await new Promise((resolve) => setTimeout(resolve, 200));
+  return process.cpuUsage(before).user / 1000;
+}
+
 describe('the time limit', () => {
   it('answers 504 for a function that never answers, and keeps its worker', async () => {
     await runner.put('never', code, { timeout: 1000 });
@@ -44,7 +51,7 @@ describe('the time limit', () => {
     expect(await runner.text('never')).toBe(worker);
   });
 
-  it.each(['/loop', '/promises'])('ends the worker of the endless loop %s, while others answer', async (path) => {
+  it.each(['/optimised', '/promises'])('ends the worker of the endless loop %s, while others answer', async (path) => {
     const name = path.slice(1);
     await runner.put(name, code, { timeout: 1000 });
     const other = await runner.text('other');
@@ -53,6 +60,8 @@ describe('the time limit', () => {
     expect(await looping).toBe('504 Timeout');
     await expect.poll(() => runner.metric('workers_ended_total', name)).toBe(1);
     await expect.poll(async () => (await runner.call(name)).status).toBe(200);
+    // Its thread has stopped: the process uses next to no CPU.
+    await expect.poll(cpuMsOfAPause).toBeLessThan(10);
   });
 
   it('gives the calls behind a loop to another worker', async () => {

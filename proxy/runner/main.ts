@@ -30,13 +30,14 @@ import { Workers } from './workers.ts';
 /** EX_TEMPFAIL of sysexits.h: whoever started the runner should start it again. */
 const restartCode = 75;
 const restartDeadlineMs = 1000;
+const exitMs = 5000;
 
 export interface RunnerOptions {
   readonly log: Log;
   /** Gets the port that proxies call. */
   readonly source: (port: number) => UnitSource;
-  /** The process has exceeded its memory bound. */
-  readonly onExhausted: (bytes: number) => void;
+  /** See workers.ts. */
+  readonly restart: () => void;
 }
 
 export interface Runner extends AsyncDisposable {
@@ -49,9 +50,9 @@ export interface Runner extends AsyncDisposable {
 /** Resolves when it listens, without waiting for the operator. */
 export async function startRunner(settings: RunnerSettings, options: RunnerOptions): Promise<Runner> {
   await using run = new AsyncDisposableStack();
-  const { log, onExhausted } = options;
+  const { log, restart } = options;
   const policy = connectPolicyOf(settings);
-  const workers = new Workers({ ...settings, modules: workerModules(), policy, log, onExhausted });
+  const workers = new Workers({ ...settings, modules: workerModules(), policy, log, restart });
   const functions = run.use(new Functions(workers));
   const metrics = createMetrics(log);
   registerRunnerMetrics(metrics, functions);
@@ -98,16 +99,20 @@ export async function runRunner(settings: RunnerSettings): Promise<number> {
   await using runner = await startRunner(settings, {
     log,
     source: (port) => remote ?? parentSource({ host: settings.listen.host, port, self, log, orphaned }),
-    onExhausted(bytes) {
-      const fields = { bytes, bound: Math.round(settings.memory) };
-      log.error(fields, 'runner exceeds its memory bound and restarts; give it more memory, or its functions less');
-      ending.resolve({ graceMs: 0, deadlineMs: restartDeadlineMs, code: restartCode });
-    },
+    restart: () => ending.resolve({ graceMs: 0, deadlineMs: restartDeadlineMs, code: restartCode }),
   });
   const { graceMs, deadlineMs, code } = await ending.promise;
   log.info({ graceMs, deadlineMs }, 'runner is shutting down');
   await runner.drain(graceMs, deadlineMs);
+  setTimeout(endAtOnce, exitMs).unref();
   return code;
+}
+
+/** Node waits for its threads before it exits, also in `process.exit()`. */
+function endAtOnce(): void {
+  process.kill(process.pid, 'SIGKILL');
+  // The first process of a container does not get its own signals.
+  process.abort();
 }
 
 /** The proxies have applied the limits of their listeners, so none here is stricter. */

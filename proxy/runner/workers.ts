@@ -1,9 +1,9 @@
 // All workers of a runner, and the bounds that they share: their number, and the memory of the process. When the process grows,
 // each worker is asked for the size of its heap and buffers, and one above its limit is ended. If the process still stays
-// above its bound, it has to restart.
+// above its bound, or V8 cannot stop a thread, the process has to restart.
 
 import { setFlagsFromString } from 'node:v8';
-import type { Log } from '#proxy/process/log.ts';
+import type { Log, LogFields } from '#proxy/process/log.ts';
 import { FunctionWorker, type WorkerOptions, type WorkerOwner } from './function-worker.ts';
 
 /** Growth of the process after which the workers are checked. */
@@ -11,20 +11,24 @@ const stepBytes = 16 * 1024 * 1024;
 const checkEveryMs = 5000;
 /** Time for ended workers to give their memory back. */
 const overForMs = 1000;
+const stoppedWithinMs = 10_000;
 
 export interface WorkersOptions extends WorkerOptions {
   readonly log: Log;
   readonly maxWorkers: number;
   /** Bytes of resident memory. */
   readonly memory: number;
-  /** The process stays above `memory`. Called once. */
-  readonly onExhausted: (bytes: number) => void;
+  /** Only a new process can help. Called once. */
+  readonly restart: () => void;
 }
 
 export class Workers {
   readonly log: Log;
   private readonly options: WorkersOptions;
   private readonly all = new Set<FunctionWorker>();
+  /** Ended workers whose threads may still run, and since when. */
+  private readonly stopping = new Map<FunctionWorker, number>();
+  private restarting = false;
   private checked = { bytes: 0, at: 0 };
   private overSince: number | null = null;
 
@@ -34,6 +38,9 @@ export class Workers {
     // The size of a heap only says what its function uses if little of it is garbage.
     setFlagsFromString('--heap-growing-percent=40');
     setFlagsFromString('--initial-old-space-size=16');
+    // With it, V8 14 can optimise away a loop's check for interrupts, as in `for (;;) new Array(1000).fill(0)`. Nothing can
+    // stop or measure such a thread.
+    setFlagsFromString('--no-turboshaft-loop-unrolling');
   }
 
   get hasRoom(): boolean {
@@ -60,25 +67,36 @@ export class Workers {
 
   forget(worker: FunctionWorker): void {
     this.all.delete(worker);
+    this.stopping.set(worker, performance.now());
   }
 
   /** Called ten times a second. */
-  watchMemory(now: number): void {
+  look(now: number): void {
+    for (const [worker, since] of this.stopping) {
+      if (!worker.running) this.stopping.delete(worker);
+      else if (now - since >= stoppedWithinMs) this.restart({}, 'a worker cannot be stopped, so the runner restarts');
+    }
     const bytes = process.memoryUsage.rss();
     if (bytes >= this.checked.bytes + stepBytes || now - this.checked.at >= checkEveryMs) {
       this.checked = { bytes, at: now };
       for (const worker of this.all) void worker.checkMemory();
     }
     this.checked.bytes = Math.min(this.checked.bytes, bytes);
-    if (this.overSince === Infinity) return;
     this.overSince = bytes > this.options.memory ? (this.overSince ?? now) : null;
     if (this.overSince === null || now - this.overSince < overForMs) return;
-    this.overSince = Infinity;
-    this.options.onExhausted(bytes);
+    const fields = { bytes, bound: Math.round(this.options.memory) };
+    this.restart(fields, 'runner exceeds its memory bound and restarts; give it more memory, or its functions less');
   }
 
   endAll(): void {
     for (const worker of this.all) worker.end('idle', '');
+  }
+
+  private restart(fields: LogFields, message: string): void {
+    if (this.restarting) return;
+    this.restarting = true;
+    this.log.error(fields, message);
+    this.options.restart();
   }
 
   private idle(): FunctionWorker[] {

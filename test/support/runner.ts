@@ -57,7 +57,7 @@ export async function startTestRunner(...flags: string[]): Promise<TestRunner> {
   const runner = await startRunner(settings, {
     log: logTo((level, fields, message) => void logs.push({ level, message, ...fields })),
     source: () => ({ start: async (sink) => started.resolve(sink), [Symbol.asyncDispose]: async () => {} }),
-    onExhausted: (bytes) => void logs.push({ message: 'exhausted', bytes }),
+    restart: () => void logs.push({ message: 'restart' }),
   });
   const sink = await started.promise;
   const call: TestRunner['call'] = (name, path = '/', init = {}) => {
