@@ -118,6 +118,41 @@ functions:
   runtimes: [inline]
   # ServiceAccounts that a function may name in serviceAccountName. Other Pods of functions get no token.
   serviceAccounts: []
+  # With the runtime inline, each of those namespaces gets a Deployment that runs its inline functions. Its Pods have the
+  # security contexts of the operator, and the connect policy and grace period of the proxies.
+  runner:
+    # Pods in each namespace. With two, functions keep answering while a node is drained or a runner restarts.
+    replicaCount: 1
+    # The runner restarts at 80 % of its memory limit. With a CPU limit, one busy function slows down all others.
+    resources:
+      requests: { cpu: 100m, memory: 256Mi }
+      limits: { memory: 1Gi }
+    # Time for running calls to finish when a Pod stops. Set it to the longest timeout of a function.
+    deadlineSeconds: 30
+    # Create a NetworkPolicy so that only proxies can call functions. It is left out with proxy.hostNetwork.
+    networkPolicy: true
+    # A sandbox for the Pods, such as gvisor.
+    runtimeClassName: ''
+    # Minimum level to log. With debug, the log has the output of console.debug.
+    logLevel: info
+    # Further flags; see `easegress help runner`.
+    extraArgs: []
+    # Further environment variables of the runner, such as NODE_EXTRA_CA_CERTS. Functions do not see them.
+    extraEnv: []
+    # Further volumes. They must exist in each namespace.
+    extraVolumes: []
+    # Where to mount them. Functions can only read what --allow-read names.
+    extraVolumeMounts: []
+    # Further labels of the Pods.
+    podLabels: {}
+    # Annotations of the Pods.
+    podAnnotations: {}
+    # Labels that a node must have to run these Pods.
+    nodeSelector: {}
+    # Node taints that Pods tolerate.
+    tolerations: []
+    # How Pods spread over nodes and zones. A constraint without labelSelector applies to these Pods.
+    topologySpreadConstraints: []
 
 # -- CRDs, permissions --------------------------------------------------------------------------------------------------
 

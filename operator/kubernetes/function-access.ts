@@ -3,9 +3,9 @@
 
 import type { AccessRule } from './access.ts';
 
-export interface FunctionRule extends Pick<AccessRule, 'group' | 'resources' | 'verbs' | 'why'> {
+export interface FunctionRule extends Pick<AccessRule, 'group' | 'resources' | 'verbs' | 'names' | 'why'> {
   /** Absent = for every runtime. */
-  readonly runtime?: 'container' | 'knative';
+  readonly runtime?: 'inline' | 'container' | 'knative';
 }
 
 const owning = ['list', 'watch', 'create', 'patch', 'delete'];
@@ -16,6 +16,28 @@ export const functionRules: readonly FunctionRule[] = [
     resources: ['controllerrevisions'],
     verbs: owning,
     why: 'functions get no revisions and do not run',
+  },
+  {
+    runtime: 'inline',
+    group: '',
+    resources: ['configmaps'],
+    verbs: ['create'],
+    why: 'the runner gets no CA and does not start',
+  },
+  {
+    runtime: 'inline',
+    group: '',
+    resources: ['configmaps'],
+    names: ['ca'],
+    verbs: ['list', 'watch', 'update'],
+    why: 'the runner does not learn of a new CA',
+  },
+  {
+    runtime: 'inline',
+    group: '',
+    resources: ['pods'],
+    verbs: ['get'],
+    why: 'the runner cannot connect without token reviews',
   },
   { runtime: 'container', group: 'apps', resources: ['deployments'], verbs: owning, why: 'functions get no Pods' },
   { runtime: 'container', group: '', resources: ['services'], verbs: owning, why: 'proxies do not find those Pods' },

@@ -65,6 +65,7 @@ const needs: Readonly<Record<string, Json>> = {
   'customFilters.enabled': { references: { configMaps: true } },
   'functions.runtimes': { functions: { namespaces: ['team'] } },
   'functions.serviceAccounts': { functions: { namespaces: ['team'] } },
+  'functions.runner': { functions: { namespaces: ['team'] } },
   'proxy.service.enabled': { proxy: { hostPort: { enabled: true } } },
   'proxy.service.healthCheckNodePort': { proxy: { service: { externalTrafficPolicy: 'Local' } } },
   'proxy.serviceAccount.create': { proxy: { serviceAccount: { name: 'own' } } },

@@ -137,6 +137,25 @@
 - apiGroups: [apps]
   resources: [controllerrevisions]
   verbs: [list, watch, create, patch, delete]
+{{- if include "easegress.functionRuntime" (list . "inline") }}
+# Without this rule, the runner gets no CA and does not start.
+- apiGroups: ['']
+  resources: [configmaps]
+  verbs: [create]
+{{- end }}
+{{- if include "easegress.functionRuntime" (list . "inline") }}
+# Without this rule, the runner does not learn of a new CA.
+- apiGroups: ['']
+  resources: [configmaps]
+  resourceNames: ['{{ include "easegress.fullname" . }}-ca']
+  verbs: [list, watch, update]
+{{- end }}
+{{- if include "easegress.functionRuntime" (list . "inline") }}
+# Without this rule, the runner cannot connect without token reviews.
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [get]
+{{- end }}
 {{- if include "easegress.functionRuntime" (list . "container") }}
 # Without this rule, functions get no Pods.
 - apiGroups: [apps]

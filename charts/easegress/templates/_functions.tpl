@@ -21,3 +21,16 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* With --reuse-values, a release from before functions has no defaults for the runner. */ -}}
+{{- define "easegress.runnerValues" -}}
+{{- $resources := dict "requests" (dict "cpu" "100m" "memory" "256Mi") "limits" (dict "memory" "1Gi") -}}
+{{- $values := dict "replicaCount" 1 "resources" $resources "deadlineSeconds" 30 "networkPolicy" true "logLevel" "info" -}}
+{{- range $key, $value := merge (dict) (pick .Values.operator "podSecurityContext" "securityContext") (pick .Values.proxy "livenessProbe" "readinessProbe") -}}
+{{- $_ := set $values $key $value -}}
+{{- end -}}
+{{- range $key, $value := .Values.functions.runner -}}
+{{- $_ := set $values $key $value -}}
+{{- end -}}
+{{- toYaml $values -}}
+{{- end -}}

@@ -42,7 +42,7 @@ spec:
       {{- include "easegress.selector" $operator | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Proxies and other replicas of the operator.
+    # Proxies, runners and other replicas of the operator.
     - ports:
         - { port: {{ .Values.operator.pushPort }}, protocol: TCP }
       {{- if not .Values.proxy.hostNetwork.enabled }}
@@ -53,6 +53,14 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "easegress.selector" $operator | nindent 14 }}
+        {{- if include "easegress.functionRuntime" (list . "inline") }}
+        - namespaceSelector:
+            matchExpressions:
+              - { key: kubernetes.io/metadata.name, operator: In, values: {{ toJson .Values.functions.namespaces }} }
+          podSelector:
+            matchLabels:
+              {{- include "easegress.selector" (dict "root" . "component" "runner") | nindent 14 }}
+        {{- end }}
       {{- end }}
     {{- if include "easegress.webhook" . }}
     # The API server, which no selector matches.
