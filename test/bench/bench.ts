@@ -1,6 +1,6 @@
 // `npm run bench`: our gateway beside nginx, haproxy, Caddy, Envoy and npm http-proxy, in interleaved rounds of one run.
 // `--check` judges and sets the exit code; `--short` is the quick form of `.ci/run --all`; `--only NAME,…` runs some of the
-// rows (those of rows.ts, and `idle`, `rest`, `memory`, `lookup`, `filters`); `--write` puts the tables into the README.
+// rows (those of rows.ts, and `idle`, `rest`, `memory`, `lookup`, `filters`, `functions`); `--write` puts the tables into the README.
 // `bench propagation` is in propagation.ts.
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -14,6 +14,7 @@ import { runRow, type RowResult } from './contest.ts';
 import { measureAggregation } from './aggregation.ts';
 import { measureFilterMemory } from './filter-memory.ts';
 import { measureFilters } from './filters.ts';
+import { measureFunctions } from './functions.ts';
 import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
 import { measureKafka } from './kafka.ts';
 import { measureLookups } from './lookup.ts';
@@ -41,7 +42,7 @@ const { values, positionals } = parseArgs({
 const { short } = values;
 const rounds = Number(values.rounds ?? (short ? 3 : 5));
 const seconds = Number(values.seconds ?? (short ? 1 : 3));
-const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters'];
+const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', 'functions'];
 
 if (positionals[0] === 'propagation') {
   const { runPropagation } = await import('./propagation.ts');
@@ -60,6 +61,8 @@ async function main(): Promise<number> {
   }
   const dir = mkdtempSync(path.join(tmpdir(), 'bench-'));
   try {
+    const functionsPass = !wanted('functions') || (await inlineFunctions(dir));
+    if (values.only === 'functions') return values.check && !functionsPass ? 1 : 0;
     await using origin = await startOrigin(dir);
     const results = await contests(dir, origin, wanted);
     if (short) await measureAgain(results, dir, origin);
@@ -86,7 +89,7 @@ async function main(): Promise<number> {
     if (values.write) keepFigures('bench', text);
     const faults = results.flatMap((result) => result.faults);
     for (const fault of faults) console.log(`FAULT ${fault}`);
-    return values.check && (faults.length > 0 || verdicts.some(({ passed }) => !passed)) ? 1 : 0;
+    return values.check && (!functionsPass || faults.length > 0 || verdicts.some(({ passed }) => !passed)) ? 1 : 0;
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -129,6 +132,15 @@ async function contests(dir: string, origin: Origin, chosen: (name: string) => b
 function unmeasured(row: Row, peers: readonly Peer[], error: unknown): RowResult {
   const fault = `${row.name}: ${error instanceof Error ? error.message : String(error)}`;
   return { row, rounds: new Map(peers.map(({ name }) => [name, []])), memoryAfter: new Map(), faults: [fault] };
+}
+
+/** It has a table of its own. */
+async function inlineFunctions(dir: string): Promise<boolean> {
+  console.log('row functions: inline functions in a runner');
+  const { text, passed } = await measureFunctions(dir, rounds, seconds);
+  console.log(`\n${text}\n`);
+  if (values.write) keepFigures('functions', text);
+  return passed;
 }
 
 async function idleConnections(): Promise<IdleMemory[]> {

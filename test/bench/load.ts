@@ -65,7 +65,7 @@ async function wrk({ row, port, dir }: Target, seconds: number): Promise<LoadRes
   return parseWrk(await run(['wrk', ...args, ...script, url(row, port)], dir));
 }
 
-function parseWrk(text: string): LoadResult {
+export function parseWrk(text: string): LoadResult {
   const errors = /Socket errors: connect (\d+), read (\d+), write (\d+), timeout (\d+)/.exec(text);
   return {
     requests: Number(/(\d+) requests in/.exec(text)?.[1] ?? 0),
