@@ -51,6 +51,9 @@ export const functionContent = z.strictObject({
 });
 export type FunctionContent = z.infer<typeof functionContent>;
 
+/** Workers of a revision in one runner, if `scale.max` is 0. */
+export const usualMaxWorkers = 8;
+
 export function functionUnitName(namespace: string, revision: string): string {
   return `function/${namespace}/${revision}`;
 }

@@ -1,7 +1,7 @@
 // One revision of a function in a runner: its queue and its workers. A worker starts as soon as the load asks for it, and ends
 // when the load has not asked for it during `idleTimeout`.
 
-import type { FunctionContent } from '#proxy/contract/function-unit.ts';
+import { usualMaxWorkers, type FunctionContent } from '#proxy/contract/function-unit.ts';
 import type { Body, Exchange } from '#proxy/exchange/exchange.ts';
 import { Call, type CallHolder, type CallOutcome } from './call.ts';
 import { FunctionLog } from './function-log.ts';
@@ -11,7 +11,6 @@ import type { Located } from './worker/messages.ts';
 import type { Workers } from './workers.ts';
 
 const mostWaiting = 1024;
-const usualMaxWorkers = 8;
 /** A function that always loops must not get more and more threads. */
 const mostForBlocked = 2;
 /** After a worker has failed to load the function, the next one starts this much later. */

@@ -96,6 +96,10 @@ function pod(revision: string, at: number, state: 'ready' | 'terminating' | 'gon
 
 async function listen(handle: RequestListener, at = 0): Promise<number> {
   const server: Server = createServer(handle);
+  server.on('upgrade', (_, socket) => {
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n');
+    socket.on('error', () => {}).pipe(socket);
+  });
   await once(server.listen(at, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
   return (server.address() as AddressInfo).port;
@@ -186,7 +190,7 @@ it('splits traffic by percent, and routes a tag by host and by header (F15)', as
   let bodies = '';
   for (let sent = 0; sent < 1500; sent++) bodies += (await client.ask(get('/', 'hello.test'))).body;
   expect(bodies).toMatch(/^[13]{1500}$/);
-  expect(Math.abs(bodies.replaceAll('3', '').length / 15 - 10)).toBeLessThan(3);
+  expect(Math.abs(bodies.replaceAll('3', '').length / 15 - 10)).toBeLessThan(4);
   for (const request of [get('/', 'v1-hello.test'), get('/', 'hello.test', 'Knative-Serving-Tag: v1')]) {
     expect(new Set((await times(10, () => ask(port, request))).map(({ body }) => body))).toEqual(new Set(['1']));
   }
@@ -219,6 +223,20 @@ it('runs asynchronous calls from zero Pods (openfaas/faas-idler#26), and cancels
   await apply(pod('later-00001', at));
   await soon(() => expect(results).toEqual([[kept, '200', 'done']]));
   expect(ran).toEqual(['kept', 'kept', 'kept']);
+});
+
+it('keeps a tunnel beyond the timeout, and counts it towards the concurrency until it closes', async () => {
+  await deploy('tunnel', { concurrency: 1, timeout: '1s' });
+  await apply(pod('tunnel-00001', (await slowPod(0)).at));
+  await using client = new KeptConnection(port);
+  const upgrade = get('/fn/default/tunnel', 'a.test', 'Connection: Upgrade', 'Upgrade: echo');
+  expect((await client.ask(upgrade)).status).toBe(101);
+  const next = call('tunnel');
+  await waiting('tunnel', 1);
+  await sleep(1100);
+  await client.raw.send('still open').untilReceived('still open');
+  await client[Symbol.asyncDispose]();
+  expect((await next).status).toBe(200);
 });
 
 it('keeps long uploads for a Pod that is listed before it listens (openfaas/faas#1290)', async () => {

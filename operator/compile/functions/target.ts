@@ -2,7 +2,7 @@
 // route of the function uses it, and so does any Pipeline of its namespace.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { runnerService } from '#proxy/contract/function-unit.ts';
+import { runnerService, usualMaxWorkers } from '#proxy/contract/function-unit.ts';
 import { expandedFunctionSchema, type ExpandedFunction } from '#proxy/filters/schemas.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
@@ -61,8 +61,8 @@ function ownRevisions(
       : { name: share.name, port: 'http' };
     // The Service may be created after its revision. Until then the pool is empty, and requests wait.
     const exists = (find(read, 'Service', namespace, service.name)?.object ?? null) !== null;
-    // Runners limit the concurrency of their workers themselves.
-    const concurrency = isInline ? 0 : spec.concurrency;
+    // A runner limits each worker itself. What all of them cannot take waits in the proxies, where `coldStart` applies.
+    const concurrency = spec.concurrency * (isInline ? spec.scale.max || usualMaxWorkers : 1);
     return { ...share, concurrency, pool: exists ? { ...unlimited, service } : unlimited };
   });
 }

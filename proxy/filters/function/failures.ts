@@ -67,9 +67,12 @@ export const failures = {
     trouble: 'timing out',
   }),
 
-  broken({ revision }: Place, cause: ProxyError): Failure {
+  broken({ revision }: Place, cause: ProxyError, endpoint: string): Failure {
     if (cause.source === 'downstream') return { error: cause, reason: null, trouble: null };
-    const error = new ProxyError(cause.code, `${revision.name}: ${cause.message}`, { status: cause.status });
+    const at = endpoint === '' ? '' : ` at ${endpoint}`;
+    const error = new ProxyError(cause.code, `the call of ${revision.name}${at} failed: ${cause.message}`, {
+      status: cause.status,
+    });
     return { error, reason: 'connection', trouble: 'failing' };
   },
 } as const;

@@ -107,7 +107,7 @@ export abstract class Invocation implements Waiter {
     if (cause.source === 'upstream' && !isLate && this.repeats(attempt, 'connect')) return;
     this.attempt = null;
     if (isLate && this.left() < 1) this.giveUp(failures.timeout(this));
-    else this.giveUp(failures.broken(this, cause));
+    else this.giveUp(failures.broken(this, cause, attempt.endpoint));
   }
 
   ended(attempt: Attempt): void {

@@ -23,7 +23,7 @@ const revision = z.strictObject({
   name: requiredText('Name of the revision.', 253),
   percent: integer('Its share of the requests without a tag.', 0, 100),
   tags: list(text('A tag.', 63), 64, 'Tags that select it.').default([]),
-  concurrency: integer('Requests that an instance has at a time; 0 = no limit.', 0, 1_000_000).default(0),
+  concurrency: integer('Requests that an instance has at a time; 0 = no limit.', 0, 1_000_000_000).default(0),
   pool: poolSchema,
 });
 

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { functionLabel } from '#operator/resources/function-revision.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { createCompiler } from '../compile.ts';
 
@@ -32,4 +33,20 @@ it.each([
   const { pipeline, findings } = strict({ enabled: true, ...fields });
   expect(pipeline).toBeUndefined();
   expect(findings).toContain(`CrossNamespaceReference spec.async.${path}`);
+});
+
+it('lets proxies hold the calls that all workers of an inline function cannot take', () => {
+  const data = { runtime: 'inline', source: { inline: 'export default () => new Response()' } };
+  const revision = rawObject(
+    'ControllerRevision',
+    'a-00001',
+    { revision: 1, data },
+    { labels: { [functionLabel]: 'a' } },
+  );
+  const objects = [rawObject('FunctionSpec', 'a', { ...data, concurrency: 2, scale: { max: 3 } }), revision];
+  const compiler = createCompiler({ portMode: 'files' });
+  compiler.update(objects.map((object) => ({ type: 'upsert', object })));
+  expect(compiler.units().get('pipeline/FunctionSpec/default/a')?.unit.content).toMatchObject({
+    filters: [{ spec: { revisions: [{ concurrency: 6 }] } }],
+  });
 });
