@@ -141,7 +141,8 @@ const valueCondition = z.strictObject({ key: z.string(), values: strings, regexp
 
 /** Redirects the request to the same URL with https. */
 const redirectContent = z.strictObject({
-  status: z.literal(308),
+  /** Proxies before version 1.13 reject 301. */
+  status: z.literal([301, 308]),
   /** The port as clients see it; 443 is omitted from the URL. */
   port: z.number().int().min(1).max(65535),
 });
@@ -159,6 +160,11 @@ export const pathContent = z.strictObject({
   matchAllHeader: z.boolean(),
   queries: z.array(valueCondition),
   matchAllQuery: z.boolean(),
+  /** The path takes `weight` of every `weight + rest` requests that match it, at random. The others go on to later paths. */
+  share: z
+    .strictObject({ weight: z.number().int().min(1), rest: z.number().int().min(0) })
+    .optional()
+    .meta({ since: 13, protects: true }),
   rewriteTarget: z.string(),
   /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),

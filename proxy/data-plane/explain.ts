@@ -253,6 +253,8 @@ function cut(lines: string[]): string[] {
 /** Runs the router with each path alone. */
 function consider({ units, owner, match, head, ip }: Found): string[] {
   const lines: string[] = [];
+  /** The selected path leaves some of its requests to this one. */
+  let shared = false;
   const scratch = new RouteMatch<PipelineContent>();
   const open = { ...owner.content, rules: [], precedence: owner.precedence, ipFilter: null };
   for (const name of owner.ruleNames) {
@@ -269,20 +271,30 @@ function consider({ units, owner, match, head, ip }: Found): string[] {
     for (const [index, path] of content.paths.entries()) {
       if (lines.length >= most) return [...lines, 'and more'];
       const taken = match.rule?.name === name && match.path?.index === index;
-      const code = ask(compileRule(name, { ...content, paths: [path] }, slotOf(units), owner.content.semantics));
-      lines.push(
-        `${name} path ${index} (${textOfPath(path)}): ${taken ? 'selected' : code === null ? 'would match too' : (verdicts[code] ?? code)}`,
+      const code = ask(
+        compileRule(name, { ...content, paths: [withoutShare(path)] }, slotOf(units), owner.content.semantics),
       );
-      if (taken && owner.content.semantics === 'ordered') return lines;
+      const other = shared ? `shares the requests, with ${path.pipeline ?? '503'}` : 'would match too';
+      const verdict = taken ? 'selected' : code === null ? other : (verdicts[code] ?? code);
+      lines.push(`${name} path ${index} (${textOfPath(path)}): ${verdict}`);
+      if (!(taken || shared) || owner.content.semantics !== 'ordered') continue;
+      shared = (path.share?.rest ?? 0) > 0;
+      if (!shared) return lines;
     }
   }
   return lines;
 }
 
+/** Of paths that share requests at random, the explanation always follows the first. */
+function withoutShare({ share: _share, ...path }: PathContent): PathContent {
+  return path;
+}
+
 /** The condition as in the object. Without one, any path matches. */
-function textOfPath({ path, pathPrefix, pathRegexp, methods, headers, queries }: PathContent): string {
+function textOfPath({ path, pathPrefix, pathRegexp, methods, headers, queries, share }: PathContent): string {
   const where = [path, pathPrefix && `${pathPrefix}*`, pathRegexp && `~${pathRegexp}`].filter((text) => text !== '');
   const which = [...methods, ...headers.map(({ key }) => `header ${key}`), ...queries.map(({ key }) => `query ${key}`)];
+  if (share !== undefined) which.push(`weight ${share.weight}`);
   return [where.join(' or ') || 'any path', ...which].join(', ').slice(0, 200);
 }
 
@@ -320,7 +332,7 @@ function ruleOf(units: Units, name: string, { slot, semantics }: RuleKit): Rule 
   const content: RuleContent | null = contentOf(units.get(name), 'rule');
   if (content === null) return closedRule(name, { hosts: [], ipFilter: null, paths: [] });
   try {
-    return compileRule(name, content, slot, semantics);
+    return compileRule(name, { ...content, paths: content.paths.map(withoutShare) }, slot, semantics);
   } catch (error) {
     if (error instanceof RouterBuildError) return closedRule(name, content);
     throw error;

@@ -330,3 +330,15 @@ describe('replaceRule', () => {
     expect(() => owner([]).replaceRule(0, compiled(rule()))).toThrow(RangeError);
   });
 });
+
+describe('shares of paths', () => {
+  it('divide the requests by weight, and the last one takes what is left', () => {
+    const shares = [70, 20, 10].map((weight, at) => ({ share: { weight, rest: [30, 10, 0][at] ?? 0 } }));
+    const router = withPaths(...shares, {});
+    const taken = Object.groupBy(Array.from({ length: 10_000 }), () => ask(router, request('/')));
+    // 300 is more than six standard deviations.
+    const near = (count: number): unknown =>
+      expect.toSatisfy(({ length }: unknown[]) => Math.abs(length - count) < 300);
+    expect({ ...taken }).toEqual({ '0/0': near(7000), '0/1': near(2000), '0/2': near(1000) });
+  });
+});

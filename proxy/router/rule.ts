@@ -29,6 +29,8 @@ export interface CompiledPath<T = unknown> {
   readonly headers: Conditions | null;
   readonly queries: Conditions | null;
   readonly ipFilter: IpFilter | null;
+  /** Probability that the path takes a request that matches it. */
+  readonly chance: number;
   readonly rewriteTarget: string;
   /** null = the path answers 503. */
   readonly slot: PipelineSlot<T> | null;
@@ -144,7 +146,7 @@ function compilePath<T>(
   slot: (pipelineUnit: string) => PipelineSlot<T>,
 ): CompiledPath<T> {
   const at = `paths[${index}]`;
-  const { path, pathPrefix, pathRegexp, rewriteTarget } = content;
+  const { path, pathPrefix, pathRegexp, rewriteTarget, share } = content;
   if (rewriteTarget !== '' && path === '' && pathPrefix === '' && pathRegexp === '') {
     throw new RouterBuildError(unit, `${at}.rewriteTarget`, 'needs one of path, pathPrefix and pathRegexp');
   }
@@ -177,6 +179,7 @@ function compilePath<T>(
     headers: compileConditions(unit, `${at}.headers`, headers, content.matchAllHeader),
     queries: compileConditions(unit, `${at}.queries`, content.queries, content.matchAllQuery),
     ipFilter: compileIpFilter(unit, `${at}.ipFilter`, content.ipFilter),
+    chance: share === undefined ? 1 : share.weight / (share.weight + share.rest),
   };
 }
 
@@ -211,7 +214,8 @@ function compilePatterns<T>(unit: string, paths: readonly CompiledPath<T>[], ope
 
 /** True if the path has no conditions. */
 export function isPlain<T>(path: CompiledPath<T>): boolean {
-  return path.methods.length === 0 && path.headers === null && path.queries === null && path.ipFilter === null;
+  const { methods, headers, queries, ipFilter, chance } = path;
+  return methods.length === 0 && headers === null && queries === null && ipFilter === null && chance === 1;
 }
 
 /** RFC 9110 5.6.2. */

@@ -78,7 +78,7 @@ export class Search<T> {
       this.ipDenied = true;
       return false;
     }
-    return true;
+    return path.chance === 1 || Math.random() < path.chance;
   }
 
   private holds({ headers, queries }: CompiledPath<T>): boolean {
