@@ -25,6 +25,7 @@ import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-f
 import { openFunctions } from './startup/open-functions.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { openPurges } from './startup/open-purges.ts';
+import { knativeGatewayOf } from './settings/knative.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
 import { openWriting } from './status/writing/open-writing.ts';
@@ -103,7 +104,17 @@ function openStatusWriting(
   const { client, cluster: source, leadership, log, run } = kit;
   if (client === null || source === null) return {};
   const nginx = nginxOptionsOf(settings);
-  const writing = openWriting(settings, { client, source, leadership, fleetKnown, nginx, clock: systemClock, log });
+  const knative = knativeGatewayOf(settings);
+  const writing = openWriting(settings, {
+    client,
+    source,
+    leadership,
+    fleetKnown,
+    nginx,
+    knative,
+    clock: systemClock,
+    log,
+  });
   return { writing: run.use(writing) };
 }
 

@@ -100,12 +100,18 @@ publish:
   addresses: []
 # A port and a ClusterIP Service, <release>-private, for routes that only clients inside the cluster may use.
 privateGateway:
-  # Open it. Functions with `visibility: cluster` need it.
+  # Open it. Functions with `visibility: cluster` need it. knative.enabled opens it too.
   enabled: false
   # Port that the proxies listen on. The Service has port 80.
   port: 8081
   # With proxy.hostNetwork, the port is open on the nodes. Set this once a firewall closes it to outside clients.
   onNodes: false
+# The gateway as the ingress of Knative Serving, in place of Kourier. See docs/knative.md.
+knative:
+  # Serve Knative's Ingresses. The operator may then read them and write their status.
+  enabled: false
+  # `ingress-class` in Knative's ConfigMap config-network. Default: <name of the IngressClass>.ingress.networking.knative.dev.
+  ingressClass: ''
 
 # -- Functions ----------------------------------------------------------------------------------------------------------
 

@@ -212,6 +212,8 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: ['proxy/variables/text.ts', 'proxy/passwords/password-hash.ts', ...filterSchemas, ...contract],
     pure: true,
   },
+  // Translates the Ingresses of Knative into rules and weighted backends.
+  'operator/knative': { rooms: ['operator/resources', ...contract], pure: true },
   'operator/resources': {
     rooms: ['operator/nginx', 'proxy/primitives', 'proxy/contract', ...filterSchemas],
     packages: ['zod'],
@@ -240,13 +242,25 @@ export const rooms: Readonly<Record<string, Room>> = {
   'operator/sources/watch-metrics.ts': { rooms: ['operator/sources', 'operator/kubernetes', 'proxy/process'] },
   'operator/store': { rooms: ['operator/resources', 'operator/sources/object-event.ts', ...contract] },
   'operator/compile': {
-    rooms: ['operator/nginx', 'operator/resources', 'operator/store', ...filterSchemas, ...contract],
+    rooms: [
+      'operator/knative',
+      'operator/nginx',
+      'operator/resources',
+      'operator/store',
+      ...filterSchemas,
+      ...contract,
+    ],
     packages: ['zod'],
     pure: true,
   },
   'operator/status': { rooms: ['operator/resources', 'operator/store', 'operator/compile/result.ts', ...contract] },
+  'operator/status/writing/knative-status.ts': {
+    rooms: ['operator/knative/options.ts', 'operator/status', ...contract],
+    packages: ['zod'],
+  },
   'operator/status/writing': {
     rooms: [
+      'operator/knative/options.ts',
       'operator/nginx/options.ts',
       'operator/status',
       'operator/store',
@@ -372,6 +386,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Flags and environment variables of the operator, and the options that each part derives from them.
   'operator/settings': {
     rooms: [
+      'operator/knative/options.ts',
       'operator/nginx',
       'operator/compile',
       'operator/resources',

@@ -38,6 +38,7 @@ import { purgeLimits } from '#operator/purge/messages.ts';
 import { mostCode } from '#operator/resources/function-template.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
+import { knativeBounds } from '#operator/knative/routes.ts';
 import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
@@ -448,6 +449,12 @@ function objects(): Row[] {
       count(mostMembers),
       none,
       '`HostConflict`: the oldest ones are served',
+    ],
+    [
+      'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
+      [knativeBounds.hosts, knativeBounds.splits, knativeBounds.rewrites].map(count).join('; '),
+      none,
+      'its hosts answer 503, and it is not ready',
     ],
   ];
 }

@@ -14,7 +14,11 @@ export function resourcesPage(): string {
     .map((kind) => `## ${kind.kind}\n\n${kind.description}\n\n${fieldTable(kind.schema)}`);
   const read = clusterKinds
     .filter((kind) => kind.group !== ownGroup)
-    .map((kind) => [kind.kind, kind.group === '' ? kind.version : `${kind.group}/${kind.version}`, kind.description]);
+    .map((kind) => [
+      kind.apiKind ?? kind.kind,
+      kind.group === '' ? kind.version : `${kind.group}/${kind.version}`,
+      kind.description,
+    ]);
   return (
     note('operator/resources') +
     `# Kinds of objects\n\n` +

@@ -3,7 +3,7 @@
 // that the webhook validates.
 
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
-import { accessRules, type AccessRule, type AccessScope } from '#operator/kubernetes/access.ts';
+import { accessRules, type AccessRule, type AccessScope, knativeRules } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 
 const scopes: readonly AccessScope[] = ['watched', 'own', 'cluster'];
@@ -14,6 +14,7 @@ const webhookName = '{{ include "easegress.webhookName" . }}';
 const conditions = {
   webhook: 'include "easegress.webhook" .',
   configMaps: '(.Values.references).configMaps',
+  knative: '(.Values.knative).enabled',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 } as const;
 
@@ -50,7 +51,7 @@ function admittedTemplate(): string {
 }
 
 function scopeTemplate(scope: AccessScope): string {
-  const rules = accessRules.filter((rule) => rule.scope === scope).map(ruleText);
+  const rules = [...accessRules, ...knativeRules].filter((rule) => rule.scope === scope).map(ruleText);
   return `\n{{- define "easegress.access.${scope}" -}}\n${rules.join('')}{{- end -}}\n`;
 }
 

@@ -82,6 +82,7 @@ const rules: Readonly<Record<string, Json>> = {
   'functions.runner.logLevel': logLevel,
   'functions.runner.extraArgs': texts(),
   'privateGateway.port': number(1024, 65_535),
+  'knative.ingressClass': { ...text(`^$|^${names}$`), maxLength: 253 },
   'publish.from': oneOf('auto', 'service', 'nodes', 'none'),
   'publish.addresses': texts('^[-0-9a-zA-Z.:]+$'),
   'webhook.port': port,

@@ -51,6 +51,10 @@ function hostsOf({ kind, spec }: RawObject): string[] {
     const hosts = mappings([spec['route']]).flatMap((route) => route['hosts']);
     return hosts.filter((host) => typeof host === 'string').map(hostName);
   }
+  if (kind === 'KnativeIngress') {
+    const hosts = mappings(spec['rules']).flatMap((rule) => rule['hosts']);
+    return hosts.filter((host) => typeof host === 'string').map((host) => hostName(host));
+  }
   if (kind !== 'HTTPServer' && kind !== 'Ingress') return [];
   return mappings(spec['rules'])
     .flatMap((rule) => [rule['host'], ...mappings(rule['hosts']).map(({ value }) => value)])

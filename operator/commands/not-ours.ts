@@ -6,6 +6,7 @@ import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { classNameOf, defaultClassName, hasClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
 import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
+import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 
@@ -50,6 +51,7 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
   return (object) => {
     if (hasNginxClass(object, ingress.nginx)) return null;
     if (object.kind === 'Ingress') return ofIngress(object);
+    if (object.kind === 'KnativeIngress') return ofKnative(object, ingress.knativeClass);
     if (!hasClass(object.kind)) return null;
     const className = classNameOf(object.spec);
     return className === served
@@ -62,6 +64,14 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
 function defaultOf(classes: readonly RawObject[]): RawObject | null {
   const marked = classes.filter(({ annotations }) => annotations[defaultClassAnnotation] === 'true');
   return marked.toSorted((a, b) => (a.createdAt < b.createdAt ? 1 : a.createdAt > b.createdAt ? -1 : 0))[0] ?? null;
+}
+
+function ofKnative({ annotations }: RawObject, served: string | null): string | null {
+  if (served === null) return 'Knative Ingresses are not read; set `knative.enabled: true` in the values of the chart';
+  const stated = knativeClassOf(annotations);
+  if (stated === served) return null;
+  const reason = stated === '' ? 'it has no class' : `its class is ${quoted(stated)}`;
+  return `${reason}; set the annotation ${knativeClassAnnotation} to ${served} to have it served here`;
 }
 
 function quoted(value: unknown): string {

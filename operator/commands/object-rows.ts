@@ -79,6 +79,14 @@ export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[
       const addresses = addressesOf(observed);
       return [{ kind, namespace, name, conditions, addresses, findings, outdated: false, notOurs }];
     }
+    if (kind === 'KnativeIngress' && notOurs === null) {
+      const about = judged.conditions.filter(({ type }) => type !== 'Programmed');
+      const { conditions: stored, observedGeneration } = knativeStatus.parse(observed.status);
+      const ready = stored.filter(({ type }) => type === 'Ready');
+      const conditions = [...about, ...ready.map((one) => ({ ...one, type: 'Programmed', observedGeneration }))];
+      const outdated = observedGeneration !== generation;
+      return [{ kind, namespace, name, conditions, addresses: [], findings, outdated, notOurs }];
+    }
     const conditions = notOurs === null ? conditionsOf(observed, input.className) : [];
     const outdated =
       notOurs === null && !conditions.some(({ observedGeneration }) => observedGeneration === generation);
@@ -90,6 +98,12 @@ function urlIn(status: Readonly<Record<string, unknown>> | null | undefined): st
   const url = status?.['url'];
   return typeof url === 'string' ? [url] : [];
 }
+
+/** Its condition Ready is shown as Programmed. */
+const knativeStatus = z.object({
+  observedGeneration: z.number().catch(0),
+  conditions: z.array(conditionRow).catch([]),
+});
 
 const ownStatus = z.object({
   conditions: z.array(conditionRow).default([]),

@@ -34,6 +34,8 @@ const taken = [
   '--ingress-controller',
   '--ingress-ports',
   '--ingress-public-port',
+  '--knative',
+  '--knative-class',
   '--namespace',
   '--nginx-class',
   '--nginx-classless',

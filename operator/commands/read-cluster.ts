@@ -43,12 +43,14 @@ interface Reach {
   readonly configMaps: boolean;
   readonly functionNamespaces?: readonly string[];
   readonly nginx?: NginxOptions | undefined;
+  /** Absent or null: Knative Ingresses are not read. */
+  readonly knativeClass?: string | null | undefined;
 }
 
 /** `named`: the namespaces that the user typed, which must exist. */
 export async function readCluster(
   client: ApiClient,
-  { namespace: namespaces, configMaps, nginx, functionNamespaces = [] }: Reach,
+  { namespace: namespaces, configMaps, nginx, functionNamespaces = [], knativeClass = null }: Reach,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
   const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
@@ -56,6 +58,7 @@ export async function readCluster(
   const withFunctions = functionNamespaces.filter((name) => namespaces.length === 0 || namespaces.includes(name));
   const read = await Promise.all(
     listed.flatMap((kind) => {
+      if (kind.feature === 'knative' && knativeClass === null) return [];
       if (kind.feature !== 'functions') return [readKind(client, kind, namespaces)];
       return withFunctions.length === 0 ? [] : [readRevisions(client, kind, withFunctions)];
     }),
@@ -67,7 +70,7 @@ export async function readCluster(
   await Promise.all(empty.map((name) => existing(client, name)));
   const raws = kept.map(({ raw }) => raw);
   const keys = [
-    ...raws.flatMap((raw) => secretReferences(raw)).map((key) => `Secret/${key}`),
+    ...raws.flatMap((raw) => secretReferences(raw, undefined, knativeClass)).map((key) => `Secret/${key}`),
     ...(configMaps ? raws.flatMap((raw) => configMapReferences(raw, nginx)).map((key) => `ConfigMap/${key}`) : []),
   ];
   const referenced = await readReferenced(client, keys, namespaces);

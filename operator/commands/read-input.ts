@@ -84,7 +84,8 @@ async function readClusterOrSay(asked: CommandArguments, terminal: Terminal): Pr
   if (note !== '') tell(note);
   const adopted = asked.adopt(flags, place);
   const { namespace: named } = asked.settings;
-  const reading = await readCluster(client, { ...adopted.settings, nginx: adopted.compiler.ingress?.nginx }, named);
+  const { nginx, knativeClass } = adopted.compiler.ingress ?? {};
+  const reading = await readCluster(client, { ...adopted.settings, nginx, knativeClass }, named);
   const watched = namespacesIn(flags);
   const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
   if (unread.length > 0)

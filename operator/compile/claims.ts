@@ -6,10 +6,19 @@ import { type EndpointSliceSpec, serviceNameLabel } from '#operator/resources/en
 import type { ReferenceGrantSpec } from '#operator/resources/reference-grant.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Output } from './emit.ts';
-import { classClaims, ingressClaims, type IngressClaimValue, ingressHostClaims } from './ingress/claims.ts';
+import {
+  classClaims,
+  hostMatches,
+  ingressClaims,
+  type IngressClaimValue,
+  ingresses,
+  ingressHostClaims,
+} from './ingress/claims.ts';
 import { ingressOwnerCell } from './ingress/hosts.ts';
 import { memberClaims } from './ingress/member-claims.ts';
 import { functionRevisions, type RevisionClaim, revisionClaim } from './functions/revisions.ts';
+import { memberId } from './ingress/member-id.ts';
+import { type KnativeClaim, knativeClaims, knativeHostClaims } from './knative/hosts.ts';
 import { referenceGrants } from './grants.ts';
 import type { CellKind, InputKind } from './graph.ts';
 import type { Group } from './group.ts';
@@ -19,7 +28,7 @@ import { defaultCertificateOf } from './certificates.ts';
 import { listenerCell, portClaimOf, portOrder } from './listeners.ts';
 import { routeMemberOf } from './route-members.ts';
 import { serviceUses, sliceUses } from './tenancy/addresses.ts';
-import { type AreaClaim, areaClaimsOf, memberAreaClaims } from './tenancy/areas.ts';
+import { type AreaClaim, areaClaimsOf, hostAreaClaims, memberAreaClaims } from './tenancy/areas.ts';
 import type { Tenancy } from './tenancy/options.ts';
 
 type ClaimValue =
@@ -29,7 +38,8 @@ type ClaimValue =
   | ReferenceGrantSpec
   | IngressClaimValue
   | AreaClaim
-  | RevisionClaim;
+  | RevisionClaim
+  | KnativeClaim;
 
 export interface Claim {
   readonly kind: InputKind<Group<never> | null>;
@@ -83,6 +93,13 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
   for (const claim of hosted) {
     if (claim.kind.name === ingressHostClaims.name) add(claim.kind, { ...claim, output: ingressOwnerCell });
     else add(claim.kind, claim);
+  }
+  if (object?.kind === 'KnativeIngress') {
+    const hosts = knativeClaims(object);
+    for (const claim of hosts) add(knativeHostClaims, claim);
+    add(ingresses, { key: '', member: memberId(source.origin), value: { tls: object.spec.tls.length > 0 } });
+    const matches = tenancy === 'strict' ? hosts.flatMap(({ key }) => hostMatches(key)) : [];
+    for (const claim of hostAreaClaims(source.origin, object.createdAt, matches)) add(claim.kind, claim);
   }
   if (object?.kind === 'IngressClass') for (const claim of classClaims(object)) add(claim.kind, claim);
   return claims.length === 0 ? noClaims : claims;

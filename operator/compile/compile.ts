@@ -10,6 +10,7 @@ import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
 import { defaultClassName, isOfClass } from '#operator/resources/class-name.ts';
 import { readableAnnotations } from '#operator/resources/ingress-annotations.ts';
+import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
@@ -25,8 +26,9 @@ import { namedFiles, objects, type Parsed } from './inputs.ts';
 import { globalFilterCell, pipelineCell } from './pipelines.ts';
 import { classCell } from './ingress/class.ts';
 import { ingressListenerCell, ingressPorts } from './ingress/listeners.ts';
-import { type IngressOptions, ingressOptions } from './ingress/options.ts';
+import { ingressOfFiles, type IngressOptions, ingressOptions } from './ingress/options.ts';
 import { ingressCell } from './ingress/ingresses.ts';
+import { knativeIngressCell } from './knative/ingresses.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
 import { serverCell } from './routes.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
@@ -150,7 +152,10 @@ function read(object: RawObject, content: Content, options: CompilerOptions): Kn
   const { className = defaultClassName, portMode, tenancy = 'trusted' } = options;
   const { kind, namespace, name } = object;
   const { spec, annotations, imported } = content;
-  const ours = isOfClass(object, className);
+  const ours =
+    kind === 'KnativeIngress'
+      ? knativeClassOf(annotations) === (options.ingress ?? ingressOfFiles).knativeClass
+      : isOfClass(object, className);
   const result = ours
     ? parseObject(
         { ...object, ...content },
@@ -188,6 +193,7 @@ function contentOf(object: RawObject, before: Known | undefined): Content {
 const annotationsOf: Readonly<Record<string, (all: RawObject['annotations']) => RawObject['annotations']>> = {
   Ingress: readableAnnotations,
   IngressClass: (all) => all,
+  KnativeIngress: (all) => ({ [knativeClassAnnotation]: knativeClassOf(all) }),
 };
 
 function inputsOf(spec: Content['spec'], annotations: Content['annotations']): string {
@@ -218,6 +224,7 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   FunctionSpec: functionCell,
   Ingress: ingressCell,
   IngressClass: classCell,
+  KnativeIngress: knativeIngressCell,
 };
 
 const findingsCell: CellKind<Output> = {

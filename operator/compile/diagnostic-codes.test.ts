@@ -13,6 +13,7 @@ const seen = [
     .filter((file) => file.endsWith('.test.ts'))
     .map((file) => join(sources, file)),
   join(import.meta.dirname, 'functions/functions.test.ts'),
+  join(import.meta.dirname, 'knative/ingresses.test.ts'),
   join(import.meta.dirname, 'ingress/nginx-findings.test.ts'),
   join(import.meta.dirname, '../resources/ingress-annotations.test.ts'),
   join(import.meta.dirname, '../../proxy/filters/cors-adaptor/filter.test.ts'),

@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import { apiKindOf, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ReferenceGrantSpec } from '#operator/resources/reference-grant.ts';
 import type { CellKind, InputKind, Reader } from './graph.ts';
 import type { Group } from './group.ts';
@@ -25,10 +25,11 @@ const grantedCell: CellKind<boolean> = {
     const [fromKind = '', fromNamespace = '', kind = '', namespace = '', name = ''] = key.split(' ');
     for (const [, { from, to }] of read.get(referenceGrants, namespace)?.entries() ?? []) {
       const given = from.some(
-        (each) => each.group === groupOf(fromKind) && each.kind === fromKind && each.namespace === fromNamespace,
+        (each) =>
+          each.group === groupOf(fromKind) && each.kind === apiKindOf(fromKind) && each.namespace === fromNamespace,
       );
       if (!given) continue;
-      if (to.some((each) => each.group === groupOf(kind) && each.kind === kind && isNamed(each.name, name)))
+      if (to.some((each) => each.group === groupOf(kind) && each.kind === apiKindOf(kind) && isNamed(each.name, name)))
         return true;
     }
     return false;
@@ -64,6 +65,6 @@ export function refusal(
   }
   const message =
     `${title} is in another namespace, which does not allow this; create a ReferenceGrant there ` +
-    `from ${from.kind} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
+    `from ${apiKindOf(from.kind)} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
   return diagnostic('CrossNamespaceReference', told.object, told.path, message);
 }

@@ -3,6 +3,7 @@
 
 import { clusterKinds, ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
+import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
 
 /**
  * watched: in all watched namespaces · own: in the operator's namespace · cluster: for cluster-scoped objects, which an
@@ -19,13 +20,13 @@ export interface AccessRule {
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
-  readonly feature?: 'webhook' | 'nodes' | 'configMaps';
+  readonly feature?: 'webhook' | 'nodes' | 'configMaps' | 'knative';
   /** What does not work without the permission. */
   readonly why: string;
 }
 
 /** The rules for functions are in function-access.ts. */
-const readers = clusterKinds.filter(({ feature }) => feature !== 'functions').map(readerOf);
+const readers = clusterKinds.filter(({ feature }) => feature !== 'functions' && feature !== 'knative').map(readerOf);
 const own = resourceKinds.filter(({ group }) => group === ownGroup);
 
 export const accessRules: readonly AccessRule[] = [
@@ -141,6 +142,19 @@ export const accessRules: readonly AccessRule[] = [
     names: ['webhook'],
     feature: 'webhook',
     why: 'the API server does not trust the webhook and skips it',
+  },
+];
+
+/** Only granted with `knative.enabled`. */
+export const knativeRules: readonly AccessRule[] = [
+  readerOf(knativeIngressKind),
+  {
+    scope: 'watched',
+    group: knativeIngressKind.group,
+    resources: [`${knativeIngressKind.plural}/status`],
+    verbs: ['patch'],
+    feature: 'knative',
+    why: 'Knative Services never become ready',
   },
 ];
 

@@ -10,6 +10,7 @@ import { httpServerKind } from './http-server.ts';
 import { ingressClassKind } from './ingress-class.ts';
 import { ingressKind } from './ingress.ts';
 import type { ResourceKind } from './kind.ts';
+import { knativeIngressKind } from './knative-ingress.ts';
 import { namespaceKind } from './namespace.ts';
 import { pipelineKind } from './pipeline.ts';
 import { referenceGrantKind } from './reference-grant.ts';
@@ -27,6 +28,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   endpointSliceKind,
   ingressKind,
   ingressClassKind,
+  knativeIngressKind,
   secretKind,
   configMapKind,
   referenceGrantKind,
@@ -42,3 +44,14 @@ export const ownGroup = 'easegress.megaease.com';
 export const resourceKindsByName: ReadonlyMap<string, ResourceKind> = new Map(
   resourceKinds.map((kind) => [kind.kind, kind]),
 );
+
+/** The kind as it is written in objects and in references to them. */
+export function apiKindOf(kind: string): string {
+  return resourceKindsByName.get(kind)?.apiKind ?? kind;
+}
+
+/** The kind of an object that states these two fields. Only kinds that share their name are told apart by the group. */
+export function kindStated(kind: string, apiVersion: unknown): ResourceKind | undefined {
+  const [group] = String(apiVersion).split('/');
+  return resourceKinds.find((each) => each.apiKind === kind && each.group === group) ?? resourceKindsByName.get(kind);
+}

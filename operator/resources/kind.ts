@@ -4,6 +4,8 @@ import type { z } from 'zod';
 
 export interface ResourceKind {
   readonly kind: string;
+  /** The kind as objects state it, if another group has a kind of that name too. `kind` is then our name for it. */
+  readonly apiKind?: string;
   /** `` for the core group. */
   readonly group: string;
   readonly version: string;
@@ -25,16 +27,16 @@ export interface ResourceKind {
   /** Changes only affect live units, so they are applied without waiting for others. */
   readonly live?: true;
   /**
-   * What the operator writes to the status: conditions, conditions per class, or the addresses of an Ingress. Absent if it
+   * What the operator writes to the status: conditions, conditions per class, the addresses of an Ingress, or what Knative expects. Absent if it
    * does not write the status.
    */
-  readonly status?: 'conditions' | 'classes' | 'addresses';
+  readonly status?: 'conditions' | 'classes' | 'addresses' | 'knative';
   /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
   readonly statusSchema?: z.ZodObject;
   /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
   /** In a cluster, only read if this feature is enabled. `functions`: only in the namespaces that run functions. */
-  readonly feature?: 'configMaps' | 'functions';
+  readonly feature?: 'configMaps' | 'functions' | 'knative';
   readonly description: string;
   readonly schema: z.ZodObject;
   readonly columns: readonly {

@@ -6,13 +6,18 @@ import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
 import { isOfClass } from './class-name.ts';
 import { functionReferences } from './function-references.ts';
+import { knativeClassOf } from './knative-ingress.ts';
 import type { RawObject } from './object.ts';
 
 /** Above the limits of all schemas. Further references are ignored. */
 const most = 1024;
 
-/** `namespace/name`, without duplicates. Ignores objects of other classes than `className`. */
-export function secretReferences(object: RawObject, className?: string): readonly string[] {
+/** `namespace/name`, without duplicates. Ignores objects of other classes than these. */
+export function secretReferences(
+  object: RawObject,
+  className?: string,
+  knativeClass?: string | null,
+): readonly string[] {
   if (className !== undefined && !isOfClass(object, className)) return [];
   const { kind, namespace, spec, annotations } = object;
   const names = new Set<string>();
@@ -24,6 +29,8 @@ export function secretReferences(object: RawObject, className?: string): readonl
     for (const named of objectsNamed(annotations, 'Secret')) add(named.name, named.namespace);
     // `tls` can only refer to Secrets in the same namespace.
     for (const entry of entries(spec['tls'])) add(entry['secretName'], namespace);
+  } else if (kind === 'KnativeIngress' && knativeClassOf(annotations) === knativeClass) {
+    for (const entry of entries(spec['tls'])) add(entry['secretName'], entry['secretNamespace']);
   } else if (kind === 'HTTPServer') {
     for (const entry of entries(spec['certificateRefs'])) add(entry['name'], entry['namespace']);
   } else {

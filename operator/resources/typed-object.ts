@@ -10,6 +10,7 @@ import type { GlobalFilterSpec } from './global-filter.ts';
 import type { HttpServerSpec } from './http-server.ts';
 import type { IngressClassSpec } from './ingress-class.ts';
 import type { IngressSpec } from './ingress.ts';
+import type { KnativeIngressSpec } from './knative-ingress.ts';
 import type { RawObject } from './object.ts';
 import type { PipelineSpec } from './pipeline.ts';
 import type { ReferenceGrantSpec } from './reference-grant.ts';
@@ -27,6 +28,7 @@ interface Specs {
   EndpointSlice: EndpointSliceSpec;
   Ingress: IngressSpec;
   IngressClass: IngressClassSpec;
+  KnativeIngress: KnativeIngressSpec;
   Secret: SecretSpec;
   ConfigMap: ConfigMapSpec;
   ReferenceGrant: ReferenceGrantSpec;

@@ -72,3 +72,17 @@ describe('the default certificate', () => {
     expect(() => read('', ...secret, '--namespace', 'a')).toThrow('add ops to --namespace');
   });
 });
+
+describe('the private port', () => {
+  const ports = [http, https, { name: 'private', port: 8081 }];
+
+  it('is a port of the fleet that does not serve Ingresses', () => {
+    expect(read(ports, '--private-port=8081').privatePort).toBe(8081);
+    expect(() => read(ports, '--private-port=80')).toThrow('which are public');
+    expect(() => read(ports, '--private-port=8082')).toThrow('add {"name":"private","port":8082}');
+  });
+
+  it('is required for Knative', () => {
+    expect(() => read(ports, '--knative=true')).toThrow('together with --private-port and --private-host');
+  });
+});

@@ -6,6 +6,7 @@ import { configOptions } from '#operator/nginx/config.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
+import { knativeFields, servedKnativeClass } from './knative.ts';
 
 const off = oneOf('true', 'false')
   .transform((text) => text === 'true')
@@ -77,6 +78,7 @@ export const ingressFields = {
     })
     .prefault('{}')
     .describe('options of the ConfigMap of ingress-nginx for --nginx-class, as a JSON object'),
+  ...knativeFields,
   defaultCertificate: z
     .string()
     .regex(/^$|^[^/]+\/[^/]+$/, 'a namespace and a name such as default/tls')
@@ -107,6 +109,7 @@ export function ingressOptionsOf(
     classless: !kubernetes,
     externalNames,
     nginx: nginxOptionsOf(settings),
+    knativeClass: servedKnativeClass(settings),
     namespaces: kubernetes ? namespace : [],
     defaultCertificate: defaultCertificate === '' ? null : defaultCertificate,
   };

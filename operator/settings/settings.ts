@@ -7,6 +7,7 @@ import { clusterFields } from './cluster.ts';
 import { certificateFault, fleetFields, ingressPortFault, privatePortFault } from './fleet.ts';
 import { functionFields, functionsFault } from './functions.ts';
 import { ingressFields } from './ingress.ts';
+import { knativeFault } from './knative.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
 import { tenancyFields } from './tenancy.ts';
@@ -83,6 +84,7 @@ export const operatorSettingsSchema = z
       sourceFault(settings) ??
       ingressPortFault(settings) ??
       privatePortFault(settings) ??
+      knativeFault(settings) ??
       certificateFault(settings) ??
       publishFault(settings) ??
       functionsFault(settings) ??

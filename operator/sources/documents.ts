@@ -11,7 +11,7 @@ import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf } from '#proxy/primitives/shape.ts';
-import { ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
+import { kindStated, ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
 import { translatedFields } from '#operator/resources/easegress-fields.ts';
 import { easegressFunctionHint } from '#operator/resources/easegress-function.ts';
@@ -37,6 +37,7 @@ export interface DocumentReading {
 
 type Mapping = Readonly<Record<string, unknown>>;
 
+const statedKinds = [...new Set(resourceKinds.map(({ kind, apiKind }) => apiKind ?? kind))];
 const customResourceFields = new Set(['apiVersion', 'kind', 'metadata', 'spec', 'status']);
 const easegressFields = new Set(['kind', 'name', 'namespace', 'version', 'labels', 'createdAt']);
 
@@ -60,7 +61,7 @@ export function readDocument(value: unknown, location: string): DocumentReading 
     return readAll(items, location);
   }
   if (kind === 'GRPCServer' && value['apiVersion'] === undefined) return readGrpcServer(value, location);
-  const known = resourceKindsByName.get(kind);
+  const known = kindStated(kind, value['apiVersion']);
   if (known === undefined) {
     const listed = kind.endsWith('List') && (kind === 'List' || resourceKindsByName.has(kind.slice(0, -'List'.length)));
     if (listed) return refuse('NotAnObject', `the ${kind} has no \`items\`; add its objects there, as a list`, kind);
@@ -97,13 +98,12 @@ function unknownKind(kind: string, apiVersion: unknown): DocumentReading {
     const counterpart = easegressKind(kind);
     if (counterpart !== null) return refuse(counterpart.code, counterpart.message, kind);
   }
-  const near = nearest(kind, resourceKindsByName.keys());
+  const near = nearest(kind, statedKinds);
   if (near === null && typeof apiVersion === 'string' && !apiVersion.startsWith(`${ownGroup}/`)) {
     const message = `${called} of ${apiVersion.slice(0, 80)} is not a kind that this gateway reads; it is ignored`;
     return refuse('ForeignKind', message, kind);
   }
-  const hint =
-    near === null ? `expected one of ${resourceKinds.map((one) => one.kind).join(', ')}` : `did you mean \`${near}\`?`;
+  const hint = near === null ? `expected one of ${statedKinds.join(', ')}` : `did you mean \`${near}\`?`;
   return refuse('UnknownKind', `there is no kind ${JSON.stringify(called)}; ${hint}`, kind);
 }
 

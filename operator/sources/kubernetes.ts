@@ -40,6 +40,8 @@ export interface KubernetesOptions {
   readonly configMaps?: boolean;
   /** Namespaces that run functions. Default: none. */
   readonly functionNamespaces?: readonly string[];
+  /** The class of our Knative Ingresses. Default: that kind is not read. */
+  readonly knativeClass?: string | null;
   /** Its options can name ConfigMaps. */
   readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
@@ -130,6 +132,7 @@ class ClusterSource implements KubernetesSource {
     const { namespaces, configMaps = false, kinds = clusterKinds } = this.options;
     for (const kind of kinds) {
       if (kind.feature === 'configMaps' && !configMaps) continue;
+      if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.feature === 'functions') {
         for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);
@@ -275,7 +278,7 @@ class ClusterSource implements KubernetesSource {
   }
 
   private referencesOf(raw: RawObject): readonly string[] {
-    const secrets = of('Secret', secretReferences(raw, this.options.className));
+    const secrets = of('Secret', secretReferences(raw, this.options.className, this.options.knativeClass));
     return this.options.configMaps === true
       ? [...secrets, ...of('ConfigMap', configMapReferences(raw, this.options.nginx))]
       : secrets;

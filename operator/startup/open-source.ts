@@ -9,6 +9,7 @@ import { createApiClient, type ApiClient } from '#operator/kubernetes/client.ts'
 import { openCluster } from '#operator/kubernetes/open-cluster.ts';
 import { keepReach } from '#operator/kubernetes/reach-keeper.ts';
 import { nginxOptionsOf } from '#operator/settings/ingress.ts';
+import { servedKnativeClass } from '#operator/settings/knative.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import { fileSource } from '#operator/sources/files.ts';
 import { kubernetesSource, type KubernetesSource } from '#operator/sources/kubernetes.ts';
@@ -69,6 +70,7 @@ export function clusterSource(settings: OperatorSettings, client: ApiClient, log
     className,
     configMaps,
     functionNamespaces: settings.functionNamespaces,
+    knativeClass: servedKnativeClass(settings),
     secrets,
     nginx,
     clock: systemClock,

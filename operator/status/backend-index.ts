@@ -14,15 +14,19 @@ export class BackendIndex {
   private readonly upstreams = new Map<string, { readonly endpoints: string; readonly since: number }>();
   /** Endpoints unit → the step at which it first had usable addresses. */
   private readonly filled = new Map<string, number>();
+  /** Endpoints unit → the number of its ready addresses. */
+  private readonly ready = new Map<string, number>();
 
   take(delta: CompileDelta): void {
     this.step++;
     for (const name of delta.removes) {
       this.upstreams.delete(name);
       this.filled.delete(name);
+      this.ready.delete(name);
     }
     for (const { unit } of delta.upserts) {
       if (unit.kind === 'endpoints') {
+        this.ready.set(unit.name, unit.content.addresses.filter(({ ready }) => ready).length);
         if (hasEndpoints(unit) && !this.filled.has(unit.name)) this.filled.set(unit.name, this.step);
       } else if (unit.kind === 'upstream') {
         const { endpoints } = unit.content;
@@ -30,6 +34,10 @@ export class BackendIndex {
         else this.upstreams.set(unit.name, { endpoints, since: this.step });
       }
     }
+  }
+
+  readyIn(endpoints: string): number {
+    return this.ready.get(endpoints) ?? 0;
   }
 
   /** Whether the endpoints behind these acknowledged units have reached the proxies too. */

@@ -82,6 +82,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'HostNotGranted',
   'ResourceBackendNotSupported',
   'ExternalNameRefused',
+  'RewriteHostNotServed',
   'SecretNotFound',
   'SecretInvalid',
 ] as const);
@@ -165,7 +166,7 @@ function programmed(input: ConditionInput, errors: readonly Diagnostic[]): Condi
     : no(conditionReasons.unused, 'Not in use: no route refers to this object.');
 }
 
-function holdsAny(session: SessionAcks, units: WantedUnits): boolean {
+export function holdsAny(session: SessionAcks, units: WantedUnits): boolean {
   for (const name of units.keys()) if (session.holds(name)) return true;
   return false;
 }

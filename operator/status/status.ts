@@ -10,7 +10,7 @@ import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import { type AckState, noAcks } from './acks.ts';
 import { BackendIndex } from './backend-index.ts';
-import { type Condition, type ConditionInput, conditionsOf, runsAll } from './conditions.ts';
+import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
 import { UnitIndex } from './unit-index.ts';
 
@@ -55,6 +55,11 @@ export interface StatusTable {
   hasUnits(key: string): boolean;
   /** Whether proxies run the object's units as they are now, which Programmed need not say, with endpoints for each backend. */
   reached(key: string): boolean;
+  /**
+   * Stricter than reached(): quarantined proxies count too, and so do Pods that have no session. `fleet` is the endpoints
+   * unit with the addresses of the proxies; if there is none, only sessions count.
+   */
+  everywhere(key: string, fleet: string): boolean;
 }
 
 interface Entry {
@@ -122,6 +127,14 @@ export function createStatusTable(
       const wanted = units.unitsOf(key);
       const current = acks.sessions.every((session) => session.quarantined || runsAll(session, wanted));
       return current && backends.reached(wanted.keys(), acks);
+    },
+    everywhere(key, fleet) {
+      const wanted = units.unitsOf(key);
+      const sessions = acks.sessions.filter((session) => holdsAny(session, wanted));
+      const proxies = new Set(sessions.map(({ pod, id }) => pod?.uid ?? id)).size;
+      if (proxies < Math.max(1, backends.readyIn(fleet))) return false;
+      const current = sessions.every((session) => !session.quarantined && runsAll(session, wanted));
+      return current && backends.reached(wanted.keys(), { sessions });
     },
     update({ objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] }) {
       const dirty = new Set([...stale, ...(special?.take(objects) ?? [])]);

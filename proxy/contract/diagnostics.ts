@@ -5,6 +5,7 @@
 import { poolDiagnostics } from './pool-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
 import { functionDiagnostics } from './function-diagnostics.ts';
+import { knativeDiagnostics } from './knative-diagnostics.ts';
 import { nginxDiagnostics } from './nginx-diagnostics.ts';
 import { resilienceDiagnostics } from './resilience-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
@@ -303,6 +304,7 @@ export const diagnosticCodes = {
   // ── ports and hosts ──
   ...poolDiagnostics,
   ...tenancyDiagnostics,
+  ...knativeDiagnostics,
   PortSettingConflict: {
     severity: 'error',
     title: 'Port settings conflict',

@@ -59,6 +59,18 @@
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create]
+{{- if (.Values.knative).enabled }}
+# Without this rule, Knative Services are not served.
+- apiGroups: [networking.internal.knative.dev]
+  resources: [ingresses]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.knative).enabled }}
+# Without this rule, Knative Services never become ready.
+- apiGroups: [networking.internal.knative.dev]
+  resources: [ingresses/status]
+  verbs: [patch]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.own" -}}

@@ -1,5 +1,6 @@
 // Settings of the operator for Ingresses: ports, classes and permissions. Constant for the lifetime of a compiler.
 
+import { knativeClassFor } from '#operator/knative/options.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import type { InputKind } from '../graph.ts';
@@ -29,6 +30,8 @@ export interface IngressOptions {
   /** `namespace/name` of the Secret with the default certificate. */
   readonly defaultCertificate: string | null;
   readonly nginx: NginxOptions;
+  /** Class of the Knative Ingresses to serve. Null = none. */
+  readonly knativeClass: string | null;
 }
 
 /** For a folder of manifests, whose Ingresses need no IngressClass. */
@@ -47,6 +50,7 @@ export const ingressOfFiles: IngressOptions = {
   namespaces: [],
   defaultCertificate: null,
   nginx: noNginxClass,
+  knativeClass: knativeClassFor('easegress'),
 };
 
 /** Key: ``. */

@@ -74,18 +74,22 @@ interface MemberClaim {
 export function areaClaimsOf(object: TypedObject<'HTTPServer'> | TypedObject<'Ingress'>): MemberClaim[] {
   const { kind, namespace, name, createdAt } = object;
   const matches = object.kind === 'HTTPServer' ? matchesOfServer(object) : matchesOfIngress(object);
-  return claimsFor({ kind, namespace, name }, createdAt, matches);
+  return hostAreaClaims({ kind, namespace, name }, createdAt, matches);
 }
 
 export function memberAreaClaims({ origin, createdAt, hosts }: RouteMember): MemberClaim[] {
-  return claimsFor(
+  return hostAreaClaims(
     origin,
     createdAt,
     hosts.map(({ host }) => hostMatches(host)[0] ?? null),
   );
 }
 
-function claimsFor(origin: Origin, createdAt: string, matches: readonly (HostMatch | null)[]): MemberClaim[] {
+export function hostAreaClaims(
+  origin: Origin,
+  createdAt: string,
+  matches: readonly (HostMatch | null)[],
+): MemberClaim[] {
   const areas = new Set(matches.map(areaOf).filter((area) => area !== null));
   return [...areas].flatMap((area) => {
     const claim = {

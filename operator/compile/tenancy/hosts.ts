@@ -2,7 +2,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { HostMatch, Origin } from '#proxy/contract/units.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import { apiKindOf, resourceKindsByName } from '#operator/resources/index.ts';
 import type { HttpServerSpec, RuleSpec } from '#operator/resources/http-server.ts';
 import type { Reader } from '../graph.ts';
 import { hostsOf, hostText } from '../host-matches.ts';
@@ -57,7 +57,7 @@ export function hostRefusal(
     area === otherHosts
       ? `requests for all other hosts belong to namespace ${namespace}: ${kind} ${name} claimed them first`
       : `${text} belongs to namespace ${namespace}: ${kind} ${name} claimed it, or a host that overlaps with it, first`;
-  const message = `${what}; create a ReferenceGrant there from ${object.kind} in ${object.namespace} to ${kind} ${name} (group ${group}), or use another host`;
+  const message = `${what}; create a ReferenceGrant there from ${apiKindOf(object.kind)} in ${object.namespace} to ${apiKindOf(kind)} ${name} (group ${group}), or use another host`;
   return diagnostic('HostNotGranted', object, path, message);
 }
 

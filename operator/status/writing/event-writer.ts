@@ -89,7 +89,12 @@ export class EventWriter implements Disposable {
     const observed = this.options.source.observed(key);
     const kind = resourceKindsByName.get(status.object.kind);
     if (observed === undefined || kind === undefined) return;
-    const about = { apiVersion: `${kind.group}/${kind.version}`, uid: observed.uid, ...status.object };
+    const about = {
+      apiVersion: `${kind.group}/${kind.version}`,
+      uid: observed.uid,
+      ...status.object,
+      kind: kind.apiKind ?? kind.kind,
+    };
     const events = new Map(eventsOf(status, about).map((told) => [eventKey(told), told]));
     const before = this.byObject.get(key);
     if (events.size === 0 && before === undefined) return;
@@ -161,9 +166,9 @@ export class EventWriter implements Disposable {
   }
 }
 
-/** All findings for an Ingress. Our own kinds have conditions, so they get Events only for proxy rejections. */
-function eventsOf({ object, conditions, diagnostics }: ObjectStatus, about: Told['about']): Told[] {
-  const events = object.kind === 'Ingress' ? ingressEvents(diagnostics, about) : [];
+/** All findings for an Ingress, also for Knative's. Our own kinds have conditions, so they get Events only for proxy rejections. */
+function eventsOf({ conditions, diagnostics }: ObjectStatus, about: Told['about']): Told[] {
+  const events = about.kind === 'Ingress' ? ingressEvents(diagnostics, about) : [];
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {
     // The count of rejecting proxies changes as acks arrive, and must not create another Event.

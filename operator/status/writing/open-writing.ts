@@ -2,6 +2,7 @@
 // once the table exists. Leader election happens elsewhere.
 
 import { onceBack } from '#operator/kubernetes/back-off.ts';
+import type { KnativeGateway } from '#operator/knative/options.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
@@ -26,6 +27,8 @@ export interface WritingKit {
   readonly source: ObservedObjects;
   readonly leadership: Leadership;
   readonly nginx?: NginxOptions;
+  /** Absent or null if no Knative Ingress is served. */
+  readonly knative?: KnativeGateway | null;
   /** Whether every replica has reported what its proxies run. Call StatusWriter.refresh() when it turns true. */
   readonly fleetKnown?: () => boolean;
   readonly clock: Clock;

@@ -9,16 +9,19 @@
 // that is sound and has no routes, because it is a canary or others have its hosts, gets it too: who deploys waits for it.
 
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
+import { gatewayEndpoints, type KnativeGateway } from '#operator/knative/options.ts';
 import { objectPath } from '#operator/kubernetes/collection.ts';
 import { managerPrefix, readKept, type Observed } from '#operator/kubernetes/read-object.ts';
 import { isBefore } from '#operator/kubernetes/versions.ts';
 import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
+import { knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
 import type { ObjectStatus, StatusTable } from '#operator/status/status.ts';
 import type { PublishedAddress } from './addresses.ts';
+import { knativeStatus } from './knative-status.ts';
 import {
   aboutProxies,
   addressesBody,
@@ -40,6 +43,8 @@ export interface AttemptOptions {
   /** Whether another controller writes the object's status, although we serve it. */
   readonly leavesStatus?: (object: RawObject) => boolean;
   readonly className: string;
+  /** Absent or null if no Knative Ingress is served. */
+  readonly knative?: KnativeGateway | null;
   /** Whether every replica has reported what its proxies run. Used in the first ten seconds of a term. */
   readonly fleetKnown: () => boolean;
   readonly clock: Clock;
@@ -134,11 +139,7 @@ export class StatusAttempts {
       return nothing;
     }
     const looked = { key, status, object, present, track };
-    const attempt = this.isOurs(looked)
-      ? object.kind === 'Ingress'
-        ? this.attemptAddresses(looked)
-        : this.attemptConditions(looked)
-      : this.withdraw(looked);
+    const attempt = this.isOurs(looked) ? this.attemptOurs(looked) : this.withdraw(looked);
     // Keep no state for the thousands of objects that need no write.
     if (attempt.kind !== 'nothing') this.tracks.set(key, track);
     return attempt;
@@ -147,9 +148,37 @@ export class StatusAttempts {
   private isOurs({ key, status: { diagnostics }, object }: Looked): boolean {
     const { statuses, className } = this.options;
     if (hasOneClass(object.kind)) return (object.spec['className'] ?? 'easegress') === className;
+    if (object.kind === 'KnativeIngress') return knativeClassOf(object.annotations) === this.options.knative?.className;
     if (object.kind !== 'Ingress') return true;
     // An object of our class without units has findings that explain why; one of another class has none.
     return statuses.hasUnits(key) || diagnostics.some(({ code }) => !aboutClass.has(code));
+  }
+
+  private attemptOurs(looked: Looked): Attempt {
+    const { kind } = looked.object;
+    const { knative = null } = this.options;
+    if (kind === 'KnativeIngress' && knative !== null) return this.attemptKnative(looked, knative);
+    return kind === 'Ingress' ? this.attemptAddresses(looked) : this.attemptConditions(looked);
+  }
+
+  private attemptKnative(looked: Looked, gateway: KnativeGateway): Attempt {
+    const { statuses, clock, wallClock } = this.options;
+    const { key, status, present, track } = looked;
+    const everywhere = statuses.everywhere(key, `endpoints/${gatewayEndpoints(gateway.privateHost)}`);
+    const { ready, body, id } = knativeStatus(status, {
+      gateway,
+      everywhere,
+      present: present.status,
+      now: wallClock(),
+    });
+    if (ready === 'Unknown') this.awaiting.add(key);
+    else this.awaiting.delete(key);
+    if (body === null) return this.settled(track);
+    const left = ready === 'False' ? 0 : this.termPatience();
+    if (left > 0) return later(left);
+    // Until then, the previous observedGeneration tells Knative to wait.
+    const wait = ready === 'Unknown' ? (track.pendingSince ??= clock.now()) + writerTimes.pending - clock.now() : 0;
+    return wait > 0 ? later(wait) : this.apply(looked, body, id);
   }
 
   private attemptConditions(looked: Looked): Attempt {
@@ -281,7 +310,7 @@ export class StatusAttempts {
       contentType: 'application/apply-patch+yaml',
       body: {
         apiVersion: `${kind.group}/${kind.version}`,
-        kind: kind.kind,
+        kind: kind.apiKind ?? kind.kind,
         metadata: { name, namespace, uid: present.uid, resourceVersion: present.version },
         ...(status === null ? {} : { status }),
       },

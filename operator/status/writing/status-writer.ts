@@ -7,6 +7,7 @@
 // Other replicas keep no queue. A new leader checks every object once.
 
 import { ApiError, SilentError, type ApiClient } from '#operator/kubernetes/client.ts';
+import type { KnativeGateway } from '#operator/knative/options.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
 import type { Clock } from '#proxy/process/clock.ts';
@@ -30,6 +31,8 @@ export interface StatusWriterOptions {
   /** Whether another controller writes the object's status, although we serve it. */
   readonly leavesStatus?: (object: RawObject) => boolean;
   readonly className: string;
+  /** Absent or null if no Knative Ingress is served. */
+  readonly knative?: KnativeGateway | null;
   /** The reporting instance named in Events. */
   readonly instance: string;
   /** Whether every replica has reported what its proxies run; refresh() is called then. Default: true. */

@@ -51,6 +51,15 @@ spec:
             - --private-port={{ include "easegress.private.port" . }}
             - --private-host={{ include "easegress.fullname" . }}-private.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
             {{- end }}
+            {{- if (.Values.knative).enabled }}
+            - --knative=true
+            {{- with .Values.knative.ingressClass }}
+            - --knative-class={{ . }}
+            {{- end }}
+            {{- if .Values.proxy.service.enabled }}
+            - --knative-public-host={{ include "easegress.fullname" . }}-proxy.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
+            {{- end }}
+            {{- end }}
             - --listen=:{{ .Values.operator.pushPort }}
             - --peer-token-file=/run/easegress/peer/token
             - --names={{ $name }}.{{ $namespace }}.svc,{{ $name }}.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
