@@ -4,6 +4,8 @@ export type Module = object;
 
 export interface Memory {
   readonly buffer: ArrayBuffer;
+  /** Returns the former number of pages. Throws a RangeError at the limit. */
+  grow(pages: number): number;
 }
 
 export interface Table {

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { fuelName, withFuel } from './fuel.ts';
+import { engine, type Table } from './engine.ts';
+import { fuelName, refuelName, withFuel, withLimits } from './fuel.ts';
+import { TimeLimit, TimeLimitError } from './time-limit.ts';
 
 interface Exports {
   readonly f: (value?: number) => number;
@@ -78,5 +80,41 @@ describe('a module with fuel', () => {
     ['breaks off', [0, 0x41], /incomplete/],
   ])('is refused when it %s', (_, body, reason) => {
     expect(() => withFuel(moduleOf(nothing, body), 100)).toThrow(reason);
+  });
+});
+
+describe('a module with limits', () => {
+  const memory = section(5, 1, 0, 1);
+  const loops = [0x03, 0x40, 0x0c, 0, 0x0b];
+  const zeros = [0xfd, 12, ...Array.from({ length: 16 }, () => 0)];
+  const threes = [0xfd, 12, ...Array.from({ length: 16 }, () => 3)];
+
+  function limited(type: readonly number[], body: readonly number[]): () => number {
+    const { exports } = new engine.Instance(new engine.Module(withLimits(moduleOf(type, body, memory), 3)), {});
+    const limit = new TimeLimit();
+    (exports[refuelName] as Table).set(0, limit.refuel);
+    limit.start(5);
+    return exports['f'] as () => number;
+  }
+
+  it.each([
+    ['a vector constant', [...threes, 0x1a]],
+    ['a lane', [...zeros, 0xfd, 27, 3, 0x1a]],
+    ['a load of a lane', [0x41, 0, ...zeros, 0xfd, 84, 0, 3, 3, 0x1a]],
+    ['a load of a vector', [0x41, 0, 0xfd, 92, 0, 3, 0x1a]],
+    ['a typed select', [0x41, 0, 0x41, 0, 0x41, 0, 0x1c, 1, 0x7f, 0x1a]],
+    ['a copy', [0x41, 0, 0x41, 0, 0x41, 3, 0xfc, 10, 0, 0]],
+  ])('is stopped in a loop behind %s', (_, code) => {
+    expect(limited(nothing, [0, ...code, ...loops, 0x0b])).toThrow(TimeLimitError);
+  });
+
+  it('fills as many bytes as it did before', () => {
+    const fill = [0x41, 0, 0x41, 7, 0x41, 2, 0xfc, 11, 0];
+    expect(limited([0, 1, 0x7f], [0, ...fill, 0x41, 0, 0x28, 0, 0, 0x0b])()).toBe(0x0707);
+  });
+
+  it('cannot grow its memory beyond the limit', () => {
+    const grow = limited([0, 1, 0x7f], [0, 0x41, 1, 0x40, 0, 0x0b]);
+    expect([grow(), grow(), grow()]).toEqual([1, 2, -1]);
   });
 });

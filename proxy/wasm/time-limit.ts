@@ -37,9 +37,10 @@ export class TimeLimit {
     this.startCpuMs = -1;
   }
 
-  /** CPU time since start(), without the first millisecond. */
+  /** About the CPU time since start(). Before that is measured, one long instruction may have passed. */
   get usedMs(): number {
-    return this.startCpuMs === -1 ? 0 : cpuMs() - this.startCpuMs;
+    if (this.startCpuMs !== -1) return cpuMs() - this.startCpuMs + unmeasuredMs;
+    return this.startedAt === -1 ? 0 : Math.min(performance.now() - this.startedAt, this.limitMs);
   }
 
   /** Throws TimeLimitError. */
@@ -49,7 +50,7 @@ export class TimeLimit {
     const elapsed = now - this.startedAt;
     if (elapsed < unmeasuredMs) return;
     if (this.startCpuMs === -1) this.startCpuMs = cpuMs();
-    if (elapsed >= this.limitMs && this.usedMs + unmeasuredMs >= this.limitMs) {
+    if (elapsed >= this.limitMs && this.usedMs >= this.limitMs) {
       throw new TimeLimitError(`it has not finished within ${this.limitMs} ms`);
     }
   }

@@ -35,9 +35,9 @@ const assemblyScript: Readonly<Record<string, Maker>> = {
   'env.abort': (host) => (message: number, file: number, line: number) => {
     throw new Error(`${utf16At(host, file) || 'abort'}:${line}: ${utf16At(host, message)}`);
   },
-  'env.trace': (host) => (message: number) => host.print(utf16At(host, message), false),
-  'env.console.log': (host) => (message: number) => host.print(utf16At(host, message), false),
-  'env.console.error': (host) => (message: number) => host.print(utf16At(host, message), true),
+  'env.trace': (host) => (message: number) => host.print(`${utf16At(host, message)}\n`, false),
+  'env.console.log': (host) => (message: number) => host.print(`${utf16At(host, message)}\n`, false),
+  'env.console.error': (host) => (message: number) => host.print(`${utf16At(host, message)}\n`, true),
   'env.seed': () => () => Math.random() * Number.MAX_SAFE_INTEGER,
   'env.Date.now': () => () => Date.now(),
 };
@@ -104,7 +104,7 @@ const wasiFunctions = new Map<string, Maker>(
       if (count > maxEntries) return errno.invalid;
       const { text, length } = gather(host.memory(), list, count);
       host.memory().writeUInt32LE(length, result);
-      if (text.trim() !== '') host.print(text.trimEnd(), descriptor === 2);
+      host.print(text, descriptor === 2);
       return errno.success;
     },
     poll_oneoff: (host) => (subscriptions: number, events: number, count: number, result: number) => {

@@ -52,6 +52,10 @@ export interface ModuleParts {
   /** The parameters are in local 0. */
   readonly init?: readonly Code[];
   readonly start?: readonly Code[];
+  /** The body of `wasm_alloc`. */
+  readonly alloc?: Code;
+  /** More names under which `wasm_run` is exported. */
+  readonly aliases?: readonly string[];
   readonly without?: readonly string[];
   readonly pages?: number;
   readonly signatures?: Readonly<Record<string, string>>;
@@ -71,6 +75,8 @@ export function assemble({
   without = [],
   pages = 2,
   signatures,
+  alloc = raw(0x23, 0, 0x23, 0, 0x20, 0, 0x6a, 0x24, 0),
+  aliases = [],
 }: ModuleParts): Buffer {
   const imports: string[] = [];
   let data = Buffer.alloc(0);
@@ -84,7 +90,7 @@ export function assemble({
   // Global 0 is the top of the heap, which each run starts anew.
   const functions = [
     { name: 'wasm_run', type: '() -> i32', code: raw(value(heapAt), 0x24, 0, ...run, value(0)) },
-    { name: 'wasm_alloc', type: '(i32) -> i32', code: raw(0x23, 0, 0x23, 0, 0x20, 0, 0x6a, 0x24, 0) },
+    { name: 'wasm_alloc', type: '(i32) -> i32', code: alloc },
     { name: 'wasm_free', type: '(i32)', code: raw() },
     { name: 'wasm_init', type: '(i32)', code: raw(...init) },
     { name: 'start', type: '()', code: raw(...start) },
@@ -95,6 +101,7 @@ export function assemble({
   ];
   const exports = [
     ...functions.map(({ name }, i) => ({ name, rest: [0, imports.length + i] })),
+    ...aliases.map((name) => ({ name, rest: [0, imports.length] })),
     { name: 'memory', rest: [2, 0] },
   ];
   const importName = (name: string): number[] =>

@@ -84,6 +84,24 @@ describe('what a module reads', () => {
     expect(bench.kit.logged).toEqual(['warn grüß']);
   });
 
+  it('does not go into the freed memory that `wasm_alloc` of the Rust SDK returns', async () => {
+    const freed = 4096;
+    const module = assemble({
+      alloc: value(freed),
+      aliases: ['get_unix_time_in_ms', 'add_tag', 'resp_get_all_header'],
+      run: [
+        shown(call('host_req_get_path')),
+        shown(call('host_req_get_body')),
+        when(raw(value(freed), 0x28, 0, 0), trap),
+      ],
+    });
+    const body = 'x'.repeat(200_000);
+    const run = (await FilterBench.prepared(wasmHost, specOf(module))).send('/', {
+      body: new BufferBody(Buffer.from(body)),
+    });
+    expect([outcome(run), run.text === body]).toEqual([' 200', true]);
+  });
+
   it('includes both bodies, and the response of an earlier filter', async () => {
     const bench = await benchOf(
       call('host_req_set_header', 'Was', call('host_resp_get_header', 'server')),
@@ -215,15 +233,16 @@ describe('what a module changes', () => {
     expect(bench.send().text).toBe('');
   });
 
-  it('includes the log, up to a rate, also through WASI', async () => {
+  it('includes the log, up to a rate, and what it prints in pieces as one line', async () => {
     const list = raw(value(Buffer.from(Uint32Array.of(20, 2).buffer)), value(4), 0x6a);
     const bench = await benchOf(
       drop(value(Buffer.from('hi'))),
       drop(call('wasi_snapshot_preview1.fd_write', 2, list, 1, 1000)),
+      drop(call('wasi_snapshot_preview1.fd_write', 2, list, 1, 1000)),
       returns(raw(call('wasi_snapshot_preview1.sock_accept', 0, 0, 0), value(52), 0x46)),
     );
     for (let i = 0; i < 150; i++) expect(bench.send().result).toBe('wasmResult1');
-    expect(bench.kit.logged).toEqual(Array.from({ length: 100 }, () => 'warn hi'));
+    expect(bench.kit.logged).toEqual(Array.from({ length: 100 }, () => 'warn hihi'));
   });
 });
 
@@ -274,6 +293,11 @@ describe('a run that fails', () => {
       'wasmError 500',
       ' 200',
     ]);
+  });
+
+  it('after one long instruction counts towards a pause too', async () => {
+    const bench = await benchOf(drop(grow(1000)), fill, trap);
+    expect(Array.from({ length: 200 }, () => bench.send().result)).toContain('outOfVM');
   });
 
   it('again and again pauses the filter, so that other requests get the thread', async () => {

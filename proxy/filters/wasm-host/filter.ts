@@ -115,6 +115,10 @@ class WasmHost implements FilterInstance {
     });
   }
 
+  dispose(): void {
+    this.program()?.stop();
+  }
+
   *states(): Iterable<LiveState> {
     const common = { kind: 'module', subject: `the module of filter ${this.scope.name}`, degraded: true };
     const program = this.program();

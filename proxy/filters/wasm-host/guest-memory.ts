@@ -13,7 +13,7 @@ const maxStringBytes = 256 * 1024;
 const shortString = 24;
 
 export class GuestMemory {
-  private readonly memory: Memory;
+  readonly memory: Memory;
   private readonly alloc: (size: number) => number;
   private view: Buffer;
 

@@ -9,6 +9,7 @@ import type { HostFunction } from '#proxy/wasm/toolchain-imports.ts';
 import type { HostName } from './abi.ts';
 import type { GuestMemory } from './guest-memory.ts';
 import * as http from './messages.ts';
+import type { ModuleLog } from './module-log.ts';
 
 /** One request on its way through the module. */
 export interface Run {
@@ -25,7 +26,7 @@ export interface Host {
   readonly memory: GuestMemory;
   readonly run: Run;
   readonly table: DataTable;
-  log(level: number, text: string): void;
+  readonly log: ModuleLog;
   random(): number;
 }
 
@@ -44,7 +45,7 @@ export function hostFunctions(host: Host): Readonly<Record<HostName, HostFunctio
       const { run, memory } = host;
       if (run.tags++ < maxTags) run.ctx.addTag(headerText(memory.readString(address).slice(0, maxTagBytes)));
     },
-    host_log: (level: number, address: number) => host.log(level, headerText(host.memory.readString(address))),
+    host_log: (level: number, address: number) => host.log.line(level, headerText(host.memory.readString(address))),
     host_get_unix_time_in_ms: () => BigInt(Date.now()),
     host_rand: () => host.random(),
   };

@@ -6,14 +6,17 @@
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import type { DataTable } from '#proxy/shared-data/table.ts';
+import { discard } from '#proxy/wasm/discard.ts';
 import { engine, type Memory, type Table } from '#proxy/wasm/engine.ts';
 import { refuelName, startName } from '#proxy/wasm/fuel.ts';
 import { TimeLimit } from '#proxy/wasm/time-limit.ts';
 import { type HostFunction, toolchainImport } from '#proxy/wasm/toolchain-imports.ts';
 import { hostModule, type HostName } from './abi.ts';
+import { allocatorOf } from './allocator.ts';
 import { GuestMemory } from './guest-memory.ts';
 import { type Host, hostFunctions, type Run } from './host-functions.ts';
 import type { LoadedModule } from './load-module.ts';
+import { ModuleLog } from './module-log.ts';
 import { maxTimeoutMs, type WasmHostSpec } from './schema.ts';
 
 /** checkModule() has verified the types. */
@@ -38,12 +41,14 @@ type ProgramScope = Pick<FilterScope, 'count' | 'log' | 'now' | 'random'>;
 
 const startMs = 1000;
 const lostShare = 0.1;
-const levels = ['debug', 'info', 'warn', 'error'] as const;
-const logLimits = { linesPerSecond: 100, characters: 4096 } as const;
+/** These take microseconds at most, so it is enough to read the clock for some of their calls. */
+const quickFunction = /^easegress\.host_(?:req|resp)_(?:get|set|add|del)_header$/;
+const quickCallsPerCheck = 16;
 
 export class Program implements Host {
   readonly readsRequestBody: boolean;
   readonly readsResponseBody: boolean;
+  readonly log: ModuleLog;
   private readonly loaded: LoadedModule;
   private readonly scope: ProgramScope;
   private readonly data: DataTable | null;
@@ -56,14 +61,14 @@ export class Program implements Host {
   private current: Run | null = null;
   /** When the time that was lost will have been made up for. */
   private settledAt = 0;
-  private logSecond = 0;
-  private logLines = 0;
+  private quickCalls = 0;
 
   /** Throws if the module fails to start. */
   constructor(loaded: LoadedModule, spec: WasmHostSpec, scope: ProgramScope, data: DataTable | null) {
     this.loaded = loaded;
     this.scope = scope;
     this.data = data;
+    this.log = new ModuleLog(scope);
     this.readsRequestBody = spec.readBody && loaded.imports.includes(`${hostModule}host_req_get_body`);
     this.readsResponseBody = spec.readBody && loaded.imports.includes(`${hostModule}host_resp_get_body`);
     this.parameters = Object.entries(spec.parameters).flatMap((pair) =>
@@ -114,22 +119,21 @@ export class Program implements Host {
     this.limit.start(this.timeoutMs);
     try {
       const result = instance.run();
-      if (instance.memory.bytes.length > instance.retireBytes) this.instance = null;
+      if (instance.memory.bytes.length > instance.retireBytes) this.stop();
       return result;
     } catch (error) {
       this.lose(this.limit.usedMs);
       throw this.explained(error);
     } finally {
       this.current = null;
+      this.log.flush();
     }
   }
 
-  log(level: number, text: string): void {
-    const second = Math.floor(this.scope.now() / 1000);
-    if (second !== this.logSecond) this.logLines = 0;
-    this.logSecond = second;
-    if (++this.logLines > logLimits.linesPerSecond) this.scope.count('logs_dropped');
-    else this.scope.log(levels[level] ?? 'info', text.slice(0, logLimits.characters));
+  /** Gives up the instance. The next run starts a new one. */
+  stop(): void {
+    if (this.instance !== null) discard(this.instance.memory.memory);
+    this.instance = null;
   }
 
   random(): number {
@@ -147,7 +151,7 @@ export class Program implements Host {
     try {
       const exports = new engine.Instance(this.loaded.module, this.imports).exports as unknown as Exports;
       exports[refuelName].set(0, this.limit.refuel);
-      const memory = new GuestMemory(exports.memory, exports.wasm_alloc);
+      const memory = new GuestMemory(exports.memory, allocatorOf(exports));
       this.instance = { run: exports.wasm_run, memory, retireBytes: this.maxBytes };
       exports[startName]?.();
       exports._initialize?.();
@@ -156,13 +160,15 @@ export class Program implements Host {
       this.instance.retireBytes = (this.maxBytes + memory.bytes.length) / 2;
     } catch (error) {
       throw new Error(`the module cannot start: ${this.explained(error).message}`, { cause: error });
+    } finally {
+      this.log.flush();
     }
   }
 
   /** Also discards the instance, whose state is now undefined. */
   private explained(thrown: unknown): Error {
     const isFull = (this.instance?.memory.bytes.length ?? 0) * 2 > this.maxBytes;
-    this.instance = null;
+    this.stop();
     const error = thrown instanceof Error ? thrown : new Error(String(thrown));
     if (error.name !== 'RuntimeError' && error.name !== 'RangeError') return error;
     // The name of the function is there if the module was built with debug names.
@@ -177,14 +183,15 @@ export class Program implements Host {
     const own = hostFunctions(this);
     const toolchainHost = {
       memory: () => this.memory.bytes,
-      print: (text: string, isError: boolean) => this.log(isError ? 2 : 1, text),
+      print: (text: string, isError: boolean) => this.log.print(text, isError),
     };
     const imports: Record<string, Record<string, HostFunction>> = {};
     for (const name of this.loaded.imports) {
       const dot = name.indexOf('.');
       const field = name.slice(dot + 1);
       const call = name.startsWith(hostModule) ? own[field as HostName] : toolchainImport(name, toolchainHost);
-      (imports[name.slice(0, dot)] ??= Object.create(null) as Record<string, HostFunction>)[field] = this.timed(call);
+      const timed = quickFunction.test(name) ? this.timedRarely(call) : this.timed(call);
+      (imports[name.slice(0, dot)] ??= Object.create(null) as Record<string, HostFunction>)[field] = timed;
     }
     return imports;
   }
@@ -195,6 +202,13 @@ export class Program implements Host {
     return (a: never, b: never, c: never, d: never) => {
       limit.check();
       return call(a, b, c, d);
+    };
+  }
+
+  private timedRarely(call: HostFunction): HostFunction {
+    return (a: never, b: never) => {
+      if (++this.quickCalls % quickCallsPerCheck === 0) this.limit.check();
+      return call(a, b);
     };
   }
 }
