@@ -26,6 +26,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
+import { serversIn } from '#proxy/primitives/server-text.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { allowAll } from '#proxy/upstream/connect-policy.ts';
 import { wasmHost } from './filter.ts';
@@ -370,6 +371,12 @@ describe('code', () => {
     kit.values['File/a.wasm'] = stored;
     const digest = `SHA256:${sha256Hex(stored).toUpperCase()}`;
     expect((await FilterBench.prepared(wasmHost, { code: 'a.wasm', digest }, kit)).send().text).toBe('a');
+  });
+
+  it('from a URL names a server, which `tenancy: strict` checks', () => {
+    expect(serversIn(wasmHostSchema.spec, { code: 'http://files.team.svc/a.wasm' })).toEqual([
+      { path: ['code'], host: 'files.team.svc' },
+    ]);
   });
 
   it('from a URL replaces the running one when it is there, and only with the right digest', async () => {
