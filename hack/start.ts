@@ -62,10 +62,13 @@ export async function start(
     run.use(await startStandInServices(servicesPort));
   }
   const flags = ['--files', files, '--state-dir', join(dir, 'operator'), '--listen', '127.0.0.1:0'];
-  const settings = readOperatorSettings([...flags, '--admin', '127.0.0.1:0', '--debug-port', '0'], {});
+  const settings = readOperatorSettings(
+    [...flags, '--admin', '127.0.0.1:0', '--debug-port', '0', '--function-gateway', '127.0.0.1'],
+    {},
+  );
   const printStatus = (line: string): void => {
     // During startup and shutdown it is normal that no proxy is connected.
-    if (!line.includes('(NoProxy)')) print(line);
+    if (!/\((?:NoProxy|NoGateway)\)/.test(line)) print(line);
   };
   const log = createLogger({ level: 'warn', format: 'text' });
   const operator = run.use(await startOperator(settings, { log, print: printStatus }));
