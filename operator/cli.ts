@@ -196,7 +196,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   });
   const units = [...control.compiler.units().values()];
   if (!units.some(({ unit }) => unit.kind === 'owner')) {
-    log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer or Ingress');
+    log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
   }
   try {
     const source = (): UnitSource => localSource(control.sessions, settings.name, log);

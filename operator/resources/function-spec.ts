@@ -24,7 +24,9 @@ const hostField = text('Host name, or a wildcard for one label, such as `*.examp
 const { method, host, path, header } = requestChangesSchema.shape;
 
 export const routeSchema = z.strictObject({
-  hosts: list(hostField, 32, 'Hosts of the function. Empty means all hosts that nothing else serves.').default([]),
+  hosts: list(hostField, 32, 'Hosts of the function. Empty means all hosts that nothing else serves.')
+    .meta({ protects: true })
+    .default([]),
   path: pathField('Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`.').optional(),
   pathType: z
     .enum(['Prefix', 'Exact'])

@@ -54,6 +54,7 @@ describe('a FunctionSpec', () => {
     [{ ...inline, route: { path: 'hello' } }, 'expected a path that starts with `/`'],
     [{ ...inline, route: { hosts: ['http://a.io'] } }, 'expected a host such as'],
     [{ ...inline, route: { tls: { secretName: 'a' } } }, 'a certificate needs a public route with `hosts`'],
+    [{ ...inline, route: { host: 'a.io' } }, 'a similar one restricts access; did you mean `hosts`?'],
     [{ ...inline, timeout: '16m' }, 'at most `15m`'],
     [{ ...inline, scale: { mni: 1 } }, 'did you mean `min`?'],
     [{ ...container, scale: { metric: 'cpu' } }, 'InvalidScale spec.scale.min'],
