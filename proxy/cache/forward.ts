@@ -34,7 +34,9 @@ export interface Requester {
   report(event: CacheEvent, headers: HeaderList | null, parameters: string): void;
 }
 
-export abstract class Forward implements Required<UpstreamCallbacks>, UpstreamCall {
+export abstract class Forward
+  implements Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'released'>>, UpstreamCall
+{
   protected readonly lookup: Requester;
   /** Null when the client has left or has been answered. */
   protected receiver: CacheClient | null;

@@ -48,7 +48,7 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /** One of `readyServers`. The request then goes to no other. Like `sent` and `released`, only for pools without policies. */
+  /** One of `readyServers`. The request then goes to no other. Like `sent` and `released`, only for pools without policies or a cache. */
   readonly server?: string | undefined;
   /** There is a connection, and the request is being written to it. */
   sent?(): void;

@@ -101,7 +101,7 @@ async function listen(handle: RequestListener, at = 0): Promise<number> {
     socket.on('error', () => {}).pipe(socket);
   });
   await once(server.listen(at, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   return (server.address() as AddressInfo).port;
 }
 

@@ -9,6 +9,12 @@ import { longestAsyncBody } from './async-run.ts';
 import { answerFailure } from './client-call.ts';
 import { failures } from './failures.ts';
 import type { Gate } from './gate.ts';
+import type { HeldFunction } from './registry.ts';
+
+export interface Door {
+  readonly gate: Gate;
+  readonly held: HeldFunction;
+}
 
 const callId = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 /** RFC 7240 4.1. */
@@ -26,14 +32,13 @@ export function cancelledBy(request: PipelineRequest): string | null {
   return id !== undefined && callId.test(id) ? id : null;
 }
 
-export function cancelCall(ctx: RequestContext, gate: Gate, id: string): string {
-  const { state } = gate;
-  if (state.cancel(id) || state.functions.cancellations.publish(state.title, id)) return accepted(ctx, id);
-  const error = gate.error('PoolFull', `too many calls of ${state.title} are being cancelled`);
+export function cancelCall(ctx: RequestContext, { gate, held }: Door, id: string): string {
+  if (held.cancel(id)) return accepted(ctx, id);
+  const error = gate.error('PoolFull', `too many calls of ${gate.state.title} are being cancelled`);
   return answerFailure(ctx, { error, retryAfter: '2' });
 }
 
-export function acceptCall(ctx: RequestContext, gate: Gate, request: PipelineRequest): HandleResult {
+export function acceptCall(ctx: RequestContext, { gate, held }: Door, request: PipelineRequest): HandleResult {
   const stated = request.headers.get('x-callback-url');
   const callback = stated === undefined ? null : allowedCallback(stated, gate.spec.async.callbackUrls);
   if (stated !== undefined && callback === null) {
@@ -47,7 +52,7 @@ export function acceptCall(ctx: RequestContext, gate: Gate, request: PipelineReq
       return answerFailure(ctx, current === null ? failures.removed({ gate }) : failures.stopped({ gate }));
     }
     const id = randomUUID();
-    const full = current.state.async.add(current, { id, head: headOf(request, id), body, callback });
+    const full = held.openQueue().add(current, { id, head: headOf(request, id), body, callback });
     if (full === null) return accepted(ctx, id);
     gate.count('refused');
     gate.state.troubles.note('overloaded', full);

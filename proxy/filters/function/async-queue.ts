@@ -11,7 +11,7 @@ import { AsyncRun, resultOfFailure, type AsyncRequest, type AsyncResult } from '
 import { deliver, mayPass } from './callbacks.ts';
 import { failures } from './failures.ts';
 import type { FunctionState } from './function-state.ts';
-import type { Gate } from './gate.ts';
+import { liveGateOf, type Gate, type GateOwner } from './gate.ts';
 import { Places } from './places.ts';
 import { Turns, type Line } from './turns.ts';
 
@@ -24,6 +24,12 @@ const longestUnsentPauseMs = 5000;
 const pauseAtShutdownMs = 100;
 
 const cancelled = new ProxyError('UpstreamCancelled', 'the call was cancelled');
+
+/** Each unfinished call retains it. */
+export interface AsyncOwner extends GateOwner {
+  retain(): void;
+  release(): void;
+}
 
 interface AsyncCall extends AsyncRequest {
   /** The settings that it last had, for when the function is removed. */
@@ -43,6 +49,7 @@ interface AsyncCall extends AsyncRequest {
 
 export class AsyncQueue implements Line {
   readonly places: Places;
+  private readonly owner: AsyncOwner;
   private readonly state: FunctionState;
   private readonly running: Places;
   private readonly turns: Turns;
@@ -56,27 +63,28 @@ export class AsyncQueue implements Line {
   private resultBytes = 0;
   private flushed: PromiseWithResolvers<void> | null = null;
 
-  constructor(state: FunctionState) {
-    const { title, functions } = state;
-    this.state = state;
-    this.places = new Places(`function ${title} calls`, functions.kit);
-    this.running = new Places(`function ${title} runs`, functions.kit);
-    this.turns = new Turns(`function ${title} async turns`, functions, this);
+  constructor(owner: AsyncOwner) {
+    const { title, thread } = owner.state;
+    this.owner = owner;
+    this.state = owner.state;
+    this.places = new Places(`function ${title} calls`, thread.kit);
+    this.running = new Places(`function ${title} runs`, thread.kit);
+    this.turns = new Turns(`function ${title} async turns`, thread, this);
   }
 
   /** Returns why there is no room, or null. */
   add(gate: Gate, request: AsyncRequest): string | null {
     const { queue, maxAge } = gate.spec.async;
-    const { functions } = this.state;
+    const { thread } = this.state;
     const bytes = sizeOf(request);
-    if (this.bytes + bytes > byteLimit() / 2 || functions.asyncBytes + bytes > byteLimit()) {
+    if (this.bytes + bytes > byteLimit() / 2 || thread.asyncBytes + bytes > byteLimit()) {
       return 'unfinished asynchronous calls have used up their memory';
     }
     if (!this.places.take(queue)) return `the \`async.queue\` of ${queue} calls is full`;
     const call: AsyncCall = {
       ...request,
       gate,
-      expiresAt: functions.kit.now() + durationMs(maxAge),
+      expiresAt: thread.kit.now() + durationMs(maxAge),
       bytes: 0,
       readySince: 0,
       attempts: 0,
@@ -91,7 +99,7 @@ export class AsyncQueue implements Line {
     this.charge(call, bytes);
     this.calls.set(call.id, call);
     this.unfinished++;
-    this.state.holders++;
+    this.owner.retain();
     gate.count('accepted');
     this.makeReady(call);
     return null;
@@ -107,7 +115,7 @@ export class AsyncQueue implements Line {
   }
 
   settingsChanged(): void {
-    const gate = this.state.liveGate;
+    const gate = liveGateOf(this.owner);
     for (const call of this.calls.values()) {
       if (gate !== null) call.gate = gate;
       else if (call.run === null) this.finish(call, resultOfFailure(failures.removed(call)));
@@ -120,8 +128,8 @@ export class AsyncQueue implements Line {
     if (this.unfinished === 0) return Promise.resolve();
     if (this.flushed !== null) return this.flushed.promise;
     this.flushed = Promise.withResolvers();
-    const { functions, title } = this.state;
-    functions.kit.warn({ function: title, calls: this.unfinished }, 'shutdown waits for asynchronous calls');
+    const { thread, title } = this.state;
+    thread.kit.warn({ function: title, calls: this.unfinished }, 'shutdown waits for asynchronous calls');
     for (const call of this.calls.values()) if (call.cancelPause !== null) this.makeReady(call);
     return this.flushed.promise;
   }
@@ -174,7 +182,7 @@ export class AsyncQueue implements Line {
     const { isUnsent, status } = result;
     if (!isUnsent) call.attempts++;
     const mayRepeat = isUnsent ? this.flushed === null : mayPass(status) && call.attempts < maxAttempts;
-    if (!mayRepeat || this.state.liveGate === null) return this.finish(call, result);
+    if (!mayRepeat || liveGateOf(this.owner) === null) return this.finish(call, result);
     // Its body is not kept, because a thousand paused calls could hold a gigabyte.
     call.last = { ...result, headers: {}, body: Buffer.alloc(0) };
     if (gate.scope.now() >= call.expiresAt) return this.expire(call);
@@ -235,14 +243,14 @@ export class AsyncQueue implements Line {
   private forget(call: AsyncCall): void {
     this.charge(call, -call.bytes);
     this.places.release();
-    this.state.functions.release(this.state);
+    this.owner.release();
     if (--this.unfinished === 0) this.flushed?.resolve();
   }
 
   private charge(call: AsyncCall, bytes: number): void {
     call.bytes += bytes;
     this.bytes += bytes;
-    this.state.functions.asyncBytes += bytes;
+    this.state.thread.asyncBytes += bytes;
   }
 }
 

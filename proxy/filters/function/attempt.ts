@@ -6,8 +6,8 @@ import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
-import type { Upstream, UpstreamCall, UpstreamCallbacks } from '#proxy/upstream/upstream.ts';
-import type { Invocation } from './invocation.ts';
+import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { Gate } from './gate.ts';
 import type { Permit, Revision } from './revision.ts';
 
 const failureName = failureHeader.toLowerCase();
@@ -15,6 +15,19 @@ const coldStartName = coldStartHeader.toLowerCase();
 
 /** Nothing was sent, and a new or restarted instance would help. */
 const notListening: ReadonlySet<ProxyErrorCode> = new Set(['ConnectFailed', 'ConnectTimeout', 'NoEndpoint']);
+
+/** The call that an attempt belongs to. */
+export interface AttemptOwner {
+  readonly gate: Gate;
+  readonly revision: Revision;
+  readonly request: UpstreamRequest;
+  readonly account: BodyAccount | null;
+  inform(status: number, headers: HeaderList): void;
+  answered(attempt: Attempt, head: ResponseHead, body: Body | null): void;
+  broke(attempt: Attempt, cause: ProxyError): void;
+  /** After answered(): the response is complete or cancelled. */
+  ended(attempt: Attempt): void;
+}
 
 export class Attempt implements UpstreamCallbacks {
   readonly server: string | undefined;
@@ -26,14 +39,14 @@ export class Attempt implements UpstreamCallbacks {
   wasCold = false;
   /** The instance is not ready for the request, and has not processed it. */
   isTurnedAway = false;
-  private readonly invocation: Invocation;
+  private readonly invocation: AttemptOwner;
   private readonly revision: Revision;
   private readonly isRunner: boolean;
   private permit: Permit | null;
   private call: UpstreamCall | null = null;
   private hasHead = false;
 
-  constructor(invocation: Invocation, upstream: Upstream, permit: Permit, now: number) {
+  constructor(invocation: AttemptOwner, upstream: Upstream, permit: Permit, now: number) {
     this.invocation = invocation;
     this.revision = invocation.revision;
     this.isRunner = invocation.gate.spec.runner;

@@ -67,7 +67,3 @@ export const asyncSchema = z
     onFailure: destination('Gets the last result of every call that has failed for good.').optional(),
   })
   .meta({ description: 'Asynchronous calls. They are kept in the memory of the proxy that accepted them.' });
-
-export type ColdStart = z.infer<typeof coldStartSchema>;
-export type FunctionRetry = z.infer<typeof functionRetrySchema>;
-export type AsyncSettings = z.infer<typeof asyncSchema>;

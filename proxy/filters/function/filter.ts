@@ -7,21 +7,28 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type FilterInstance, type HandleResult, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { failCall } from '../pool-call.ts';
-import { acceptCall, asksAsync, cancelCall, cancelledBy } from './async-door.ts';
+import { acceptCall, asksAsync, cancelCall, cancelledBy, type Door } from './async-door.ts';
 import { ClientCall } from './client-call.ts';
 import { Gate } from './gate.ts';
+import { Registry, type HeldFunction } from './registry.ts';
 import { expandedFunctionSchema } from './schema.ts';
 
 export const functionFilter = defineFilter({
   schema: expandedFunctionSchema,
-  create: (spec, scope) => new FunctionFilter(new Gate(spec, scope)),
+  create(spec, scope) {
+    const registry = scope.thread().once('functions', (thread) => new Registry(thread));
+    const held = registry.hold(scope.tenant, spec.function);
+    return new FunctionFilter({ held, gate: new Gate(spec, scope, held) });
+  },
 });
 
-class FunctionFilter implements FilterInstance {
-  private readonly gate: Gate;
+class FunctionFilter implements FilterInstance, Door {
+  readonly gate: Gate;
+  readonly held: HeldFunction;
 
-  constructor(gate: Gate) {
+  constructor({ gate, held }: Door) {
     this.gate = gate;
+    this.held = held;
   }
 
   handle(ctx: RequestContext): HandleResult {
@@ -33,7 +40,7 @@ class FunctionFilter implements FilterInstance {
       return failCall(ctx, new ProxyError('MethodNotImplemented', 'a Function has no tunnels'));
     const { async, methods } = gate.spec;
     const cancelled = async.enabled ? cancelledBy(request) : null;
-    if (cancelled !== null) return cancelCall(ctx, gate, cancelled);
+    if (cancelled !== null) return cancelCall(ctx, this, cancelled);
     if (methods.length > 0 && !(methods as readonly string[]).includes(request.method)) {
       reject(
         ctx,
@@ -42,7 +49,7 @@ class FunctionFilter implements FilterInstance {
       );
       return 'clientError';
     }
-    if (async.enabled && asksAsync(request)) return acceptCall(ctx, gate, request);
+    if (async.enabled && asksAsync(request)) return acceptCall(ctx, this, request);
     ctx.keepBody(request);
     const call = new ClientCall(gate, request, ctx);
     call.begin();
@@ -55,17 +62,19 @@ class FunctionFilter implements FilterInstance {
 
   retire(): void {
     this.gate.retire();
+    // After the whole change, as for waiting requests.
+    queueMicrotask(() => this.held.queue?.settingsChanged());
   }
 
   states(): Iterable<LiveState> {
-    return this.gate.state.states();
+    return this.held.states();
   }
 
-  flush(): Promise<void> {
-    return this.gate.state.flush();
+  async flush(): Promise<void> {
+    await this.held.queue?.flush();
   }
 
   dispose(): void {
-    this.gate.dispose();
+    this.held.release();
   }
 }

@@ -3,10 +3,21 @@
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { FilterScope, Meter } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
-import { Functions, type FunctionState } from './function-state.ts';
+import type { FunctionState } from './function-state.ts';
 import { cellOf, type Counted } from './metrics.ts';
 import { Revision } from './revision.ts';
 import type { ExpandedFunction } from './schema.ts';
+
+export interface GateOwner {
+  readonly state: FunctionState;
+  /** Of all filters that call the function. They have the same settings. Empty if it was removed. */
+  readonly liveGates: Set<Gate>;
+}
+
+/** Null if the function was removed. */
+export function liveGateOf({ liveGates: [gate] }: GateOwner): Gate | null {
+  return gate ?? null;
+}
 
 export class Gate {
   readonly spec: ExpandedFunction;
@@ -17,6 +28,7 @@ export class Gate {
   readonly revisions: readonly Revision[];
   /** Null if there are none. */
   readonly tags: ReadonlyMap<string, Revision> | null;
+  private readonly owner: GateOwner;
   private readonly fallback: Revision;
   /** One entry for each percent; empty if one revision has all. */
   private readonly shares: readonly Revision[];
@@ -24,16 +36,17 @@ export class Gate {
   private unwatch: readonly (() => void)[] = [];
   private errors: Map<string, ProxyError> | null = null;
 
-  constructor(spec: ExpandedFunction, scope: FilterScope) {
-    const functions = scope.thread().once('functions', (thread) => new Functions(thread));
+  constructor(spec: ExpandedFunction, scope: FilterScope, owner: GateOwner) {
     const upstreams = spec.revisions.map((_, index) => scope.upstream(`revisions[${index}].pool`));
-    const state = (this.state = functions.hold(scope.tenant, spec.function));
+    const { state } = owner;
     const made = spec.revisions.map((stated, index) => ({
       ...stated,
       revision: new Revision(state, { ...stated, upstream: upstreams[index] ?? null }),
     }));
     const shares = made.flatMap(({ percent, revision }) => Array.from({ length: percent }, () => revision));
     const tags = made.flatMap(({ tags: names, revision }) => names.map((tag) => [tag, revision] as const));
+    this.owner = owner;
+    this.state = state;
     this.spec = spec;
     this.scope = scope;
     this.meter = scope.meter(spec.function);
@@ -46,7 +59,7 @@ export class Gate {
 
   /** The settings that apply now; null if the function was removed. */
   get current(): Gate | null {
-    return this.isRetired ? this.state.liveGate : this;
+    return this.isRetired ? liveGateOf(this.owner) : this;
   }
 
   /** As in Knative, an unknown tag counts as none. */
@@ -69,8 +82,8 @@ export class Gate {
   }
 
   activate(): void {
-    this.state.gates.add(this);
-    this.state.functions.demand.addFilters(1);
+    this.owner.liveGates.add(this);
+    this.state.thread.demand.addFilters(1);
     this.unwatch = this.revisions.flatMap(
       (revision) => revision.upstream?.watch?.(() => revision.serversChanged()) ?? [],
     );
@@ -78,18 +91,13 @@ export class Gate {
 
   retire(): void {
     this.isRetired = true;
-    this.state.gates.delete(this);
-    this.state.functions.demand.addFilters(-1);
+    this.owner.liveGates.delete(this);
+    this.state.thread.demand.addFilters(-1);
     for (const unwatch of this.unwatch) unwatch();
     // After the whole change, when all pipelines of the function are new.
     queueMicrotask(() => {
       const waiters = this.revisions.flatMap((revision) => [...revision.waiters]);
       for (const waiter of waiters.toSorted((a, b) => a.waitsSince - b.waitsSince)) waiter.reconsider();
-      this.state.settingsChanged();
     });
-  }
-
-  dispose(): void {
-    this.state.functions.release(this.state);
   }
 }

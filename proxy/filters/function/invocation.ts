@@ -13,17 +13,16 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, type AttemptOwner } from './attempt.ts';
 import { failures, runnerFailure, type Failure } from './failures.ts';
 import type { Gate } from './gate.ts';
-import type { Permit, Revision } from './revision.ts';
+import type { Permit, Revision, Waiter } from './revision.ts';
 import { tagHeader } from './schema.ts';
 import { TimedBody } from './timed-body.ts';
-import type { Waiter } from './waiting-room.ts';
 
 const tagName = tagHeader.toLowerCase();
 
-export abstract class Invocation implements Waiter {
+export abstract class Invocation implements Waiter, AttemptOwner {
   gate: Gate;
   revision: Revision;
   readonly request: UpstreamRequest;

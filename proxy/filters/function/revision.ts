@@ -6,9 +6,9 @@
 import { demandKey } from '#proxy/contract/function-demand.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { Usage } from './demand.ts';
-import type { FunctionState } from './function-state.ts';
 import type { InstanceKey } from './places.ts';
-import type { Waiter } from './waiting-room.ts';
+import type { ThreadState } from './thread-state.ts';
+import type { Turns } from './turns.ts';
 
 const restMs = 50;
 const noServers: readonly string[] = [];
@@ -19,6 +19,21 @@ export interface Permit {
   readonly server: string | undefined;
   /** Of InstancePlaces; 0 = none. */
   readonly entry: number;
+}
+
+export interface Waiter {
+  readonly waitsSince: number;
+  /** It no longer waits. */
+  proceed(permit: Permit): void;
+  /** The settings that it waits under were replaced. */
+  reconsider(): void;
+}
+
+/** What a revision needs of its function. */
+interface RevisionOwner {
+  readonly namespace: string;
+  readonly thread: ThreadState;
+  readonly room: { readonly turns: Turns };
 }
 
 const anyServer: Permit = { server: undefined, entry: 0 };
@@ -33,18 +48,18 @@ export class Revision {
   readonly waiters = new Set<Waiter>();
   /** Why an instance last turned a request away, until one takes a request. */
   refusal = '';
-  private readonly state: FunctionState;
+  private readonly state: RevisionOwner;
   /** Servers that have turned a request away, and whether they may be tried again. Null = none. */
   private resting: Map<Permit['server'], boolean> | null = null;
   private keyedServers = noServers;
   private keys: readonly InstanceKey[] = [];
 
-  constructor(state: FunctionState, parts: Pick<Revision, 'name' | 'upstream' | 'concurrency'>) {
+  constructor(state: RevisionOwner, parts: Pick<Revision, 'name' | 'upstream' | 'concurrency'>) {
     this.state = state;
     this.name = parts.name;
     this.upstream = parts.upstream;
     this.concurrency = parts.concurrency;
-    this.usage = new Usage(demandKey(state.namespace, parts.name), state.functions.demand);
+    this.usage = new Usage(demandKey(state.namespace, parts.name), state.thread.demand);
   }
 
   get servers(): readonly string[] {
@@ -70,7 +85,7 @@ export class Revision {
 
   release({ entry }: Permit): void {
     if (entry === 0) return;
-    this.state.functions.instances.release(entry);
+    this.state.thread.instances.release(entry);
     this.state.room.turns.freed();
   }
 
@@ -99,7 +114,7 @@ export class Revision {
   private rest(server: Permit['server']): void {
     const resting = (this.resting ??= new Map());
     resting.set(server, false);
-    this.state.functions.kit.timer(restMs, () => {
+    this.state.thread.kit.timer(restMs, () => {
       if (!resting.has(server)) return;
       resting.set(server, true);
       this.wake();
@@ -108,7 +123,7 @@ export class Revision {
 
   /** Begins at a random instance, so that proxies, which do not know each other's requests, spread theirs. */
   private takeInstance(servers: readonly string[]): Permit | null {
-    const { instances } = this.state.functions;
+    const { instances } = this.state.thread;
     if (servers !== this.keyedServers) {
       this.keyedServers = servers;
       this.keys = servers.map((server) => instances.keyOf(`${this.usage.key} ${server}`));

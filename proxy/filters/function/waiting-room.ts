@@ -1,18 +1,10 @@
 // The requests of one function that wait for an instance in this data thread. Their number is bounded for the whole proxy.
 // Each revision serves its requests in order of arrival.
 
-import type { FunctionState } from './function-state.ts';
 import { Places } from './places.ts';
-import type { Permit, Revision } from './revision.ts';
+import type { Revision, Waiter } from './revision.ts';
+import type { ThreadState } from './thread-state.ts';
 import { Turns, type Line } from './turns.ts';
-
-export interface Waiter {
-  readonly waitsSince: number;
-  /** It is no longer in the room. */
-  proceed(permit: Permit): void;
-  /** The settings that it waits under were replaced. */
-  reconsider(): void;
-}
 
 export class WaitingRoom implements Line {
   readonly turns: Turns;
@@ -20,9 +12,9 @@ export class WaitingRoom implements Line {
   /** Those that have waiters. */
   private readonly revisions = new Set<Revision>();
 
-  constructor({ title, functions }: FunctionState) {
-    this.places = new Places(`function ${title} waiting`, functions.kit);
-    this.turns = new Turns(`function ${title} turns`, functions, this);
+  constructor(title: string, thread: ThreadState) {
+    this.places = new Places(`function ${title} waiting`, thread.kit);
+    this.turns = new Turns(`function ${title} turns`, thread, this);
   }
 
   get isEmpty(): boolean {
