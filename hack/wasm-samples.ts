@@ -3,8 +3,20 @@
 
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import asc from 'assemblyscript/asc';
 import { bindingsText } from '#operator/commands/new-wasm-bindings.ts';
+
+interface Compiler {
+  main(
+    argv: readonly string[],
+    options: {
+      readonly stderr: { write(text: string): void };
+      readonly writeFile: (name: string, contents: Uint8Array) => void;
+    },
+  ): Promise<{ readonly error: Error | null }>;
+}
+
+// The types of the package would redeclare globals such as `console` for the whole project.
+const asc = (await import(import.meta.resolve('assemblyscript/asc'))) as Compiler;
 
 export const samplesFolder = path.join(import.meta.dirname, '../config/samples/cookbook/wasm');
 export const bindingsFile = 'easegress.ts';
@@ -18,7 +30,7 @@ export async function buildModule(source: string): Promise<Buffer> {
   let module = Buffer.alloc(0);
   let messages = '';
   const { error } = await asc.main([source, '--baseDir', samplesFolder, '--optimize', '--outFile', 'module.wasm'], {
-    stderr: { write: (text) => void (messages += Buffer.from(text).toString()) },
+    stderr: { write: (text) => void (messages += text) },
     writeFile: (_name, contents) => void (module = Buffer.from(contents)),
   });
   if (error !== null) throw new Error(`${source}: ${error.message}\n${messages}`);
