@@ -1,5 +1,5 @@
 // `npm run mutants`: proves that the tests which matter can fail. Each mutant is one committed one-line change and the
-// test file that must turn red under it. There are about 150, for what must never break: failing closed, framing,
+// test file that must turn red under it. There are about 200, for what must never break: failing closed, framing,
 // identity, routing, and losing nothing. Works on copies of the tree, four at a time; the tree itself is not touched.
 //
 //   npm run mutants [-- PART OF A NAME OR FILE] [--after-tests]

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway-process.ts';
+import { skippedBecause } from '#test/support/judged.ts';
 import { installKafka, type KafkaServer, startKafka } from '#test/support/kafka-server.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -12,7 +13,7 @@ import { startWorld } from '#test/support/world.ts';
 // The whole way of the recipe: a login, a policy that lets the person pass, and a real broker that gets the order.
 
 const installed = installKafka();
-const reason = 'reason' in installed ? ` (skipped: ${installed.reason})` : '';
+const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
 const recipe = path.join(import.meta.dirname, '../../config/samples/cookbook/orders-to-kafka.yaml');
 
 describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {

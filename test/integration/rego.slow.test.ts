@@ -9,6 +9,7 @@ import { withCompiledPolicies } from '#operator/sources/rego/compiled-policies.t
 import { buildRego } from '#operator/sources/rego/opa-build.ts';
 import { loadPolicy } from '#proxy/filters/opa-filter/policy.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { skippedBecause } from '#test/support/judged.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { badAnswers } from '#test/support/steady-client.ts';
@@ -17,7 +18,7 @@ import { startWorld } from '#test/support/world.ts';
 const installed = spawnSync('bash', [path.join(import.meta.dirname, '../../hack/test-servers/opa.sh')], {
   encoding: 'utf8',
 });
-const reason = installed.status === 0 ? '' : ` (skipped: ${installed.stderr.trim().split('\n').at(-1) ?? ''})`;
+const reason = installed.status === 0 ? '' : skippedBecause(installed.stderr.trim().split('\n').at(-1) ?? '');
 const offerOpa = (): void => void vi.stubEnv('PATH', path.dirname(installed.stdout.trim()));
 const patiently = { timeout: 30_000 };
 

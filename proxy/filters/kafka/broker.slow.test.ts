@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
+import { skippedBecause } from '#test/support/judged.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { installKafka, type KafkaServer, startKafka } from '#test/support/kafka-server.ts';
 import { RealTimeKit } from '#test/support/pipeline-kit.ts';
@@ -11,7 +12,7 @@ import { Outbound } from '#proxy/upstream/outbound.ts';
 import { kafka } from './filter.ts';
 
 const installed = installKafka();
-const reason = 'reason' in installed ? ` (skipped: ${installed.reason})` : '';
+const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
 
 describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   let broker: KafkaServer;

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startDeafPort } from '#test/support/deaf-port.ts';
+import { skippedBecause } from '#test/support/judged.ts';
 import { type DirectoryServer, installSlapd, startDirectory } from '#test/support/directory-server.ts';
 import { FilterBench } from '#test/support/filter-run.ts';
 import { TestKit } from '#test/support/pipeline-kit.ts';
@@ -12,7 +13,7 @@ import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from './filter.ts';
 
 const installed = installSlapd();
-const reason = 'reason' in installed ? ` (skipped: ${installed.reason})` : '';
+const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
 
 class Gateway {
   readonly kit = new TestKit(validator);
