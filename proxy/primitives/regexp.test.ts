@@ -229,3 +229,13 @@ describe('anchoredLiteral', () => {
     );
   });
 });
+
+it('lets `.` match a line break in every way of matching', () => {
+  const path = '/admin/x\ny';
+  const regexp = compile('^/admin/(.*)$');
+  expect([regexp.testWhole(path), regexp.firstGroup(path), regexp.replaceAll(path, '$1')]).toEqual([
+    true,
+    'x\ny',
+    'x\ny',
+  ]);
+});

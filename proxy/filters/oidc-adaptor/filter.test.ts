@@ -193,7 +193,7 @@ describe('an answer of the provider', () => {
   });
 
   it.each([
-    ['of another login', (answer: string) => answer.replace(/state=[^&]*/, 'state=x'), 403],
+    ['of another login', (answer: string) => answer.replace(/state=[^&]*/, '$&x'), 403],
     ['without a state', (answer: string) => answer.replace(/state=[^&]*/, 'state='), 403],
     ['with another code', (answer: string) => answer.replace(/code=[^&]*/, 'code=x'), 401],
     ['of another provider', (answer: string) => answer.replace(/iss=[^&]*/, 'iss=https://evil.test'), 401],
