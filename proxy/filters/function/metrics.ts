@@ -16,9 +16,15 @@ const failures = [
 export type FailureReason = (typeof failures)[number];
 
 const plain = {
-  cold_starts: 'Requests that waited for an instance of the function to start.',
-  cold_start_wait_seconds: 'Time that requests waited in the proxy for an instance of the function to start.',
-  retries: 'Further attempts of calls of the function.',
+  cold_starts: {
+    name: 'easegress_function_cold_starts_total',
+    help: 'Requests that waited for an instance of the function to start.',
+  },
+  cold_start_wait_seconds: {
+    name: 'easegress_function_cold_start_wait_seconds_total',
+    help: 'Time that requests waited in the proxy for an instance of the function to start.',
+  },
+  retries: { name: 'easegress_function_retries_total', help: 'Further attempts of calls of the function.' },
 } as const;
 
 const asyncEvents = ['accepted', 'refused', 'succeeded', 'failed', 'cancelled', 'callback_failed'] as const;
@@ -31,7 +37,7 @@ export const functionMetrics: FilterMetrics = {
   what: 'for the function',
   failures,
   counters: [
-    ...Object.entries(plain).map(([name, help]) => ({ name: `easegress_function_${name}_total`, help })),
+    ...Object.values(plain),
     ...asyncEvents.map((event) => ({
       name: 'easegress_function_async_events_total',
       help: 'Events of asynchronous calls of the function.',
