@@ -333,6 +333,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'operator/status',
       'operator/store',
       'proxy/process',
+      ...filterSchemas,
       ...contract,
     ],
     packages: ['zod'],
