@@ -12,6 +12,7 @@ import { KnativeGateway } from '#test/support/knative-gateway.ts';
 import { privateRule, publicRule, split } from '#test/support/knative-manifests.ts';
 import type { ClusterObject } from '#test/support/test-namespace.ts';
 import { askTls, testAuthority } from '#test/support/tls.ts';
+import { eventsIn } from '#test/support/written-status.ts';
 
 let gateway: KnativeGateway;
 beforeAll(async () => {
@@ -156,6 +157,11 @@ describe('a Knative Ingress', () => {
     await gateway.apply('second', { rules: [publicRule(['shared.test', 'own.test'], 'b')] });
     await gateway.until('second', 'False DomainConflict');
     expect([await podOf('shared.test'), await gateway.state('first')]).toEqual(['a', 'True']);
+    const conflicts = async () =>
+      (await eventsIn(gateway.namespace)).filter(({ reason }) => reason === 'DomainConflict');
+    await until('there is an Event', async () => (await conflicts()).length > 0);
+    const regarding = { apiVersion: 'networking.internal.knative.dev/v1alpha1', kind: 'Ingress', name: 'second' };
+    expect(await conflicts()).toMatchObject([{ regarding }]);
     await gateway.namespace.remove('KnativeIngress', 'first');
     await gateway.until('second', 'True');
     expect(await podOf('shared.test')).toBe('b');
