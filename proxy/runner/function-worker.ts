@@ -90,6 +90,7 @@ export class FunctionWorker implements CallHolder {
       revision,
       invoke,
       triggers,
+      env,
       granted,
       code: owner.code,
       cells: this.cells,
@@ -97,7 +98,8 @@ export class FunctionWorker implements CallHolder {
     this.thread = new Worker(workerUrl, {
       name: `${namespace}/${revision}`,
       workerData: { ...data, modules },
-      env,
+      // Node would take options from the function's NODE_OPTIONS, permissions among them.
+      env: {},
       execArgv: [
         '--permission',
         '--no-warnings',

@@ -63,6 +63,14 @@ describe('a function', () => {
     expect(await evaluate(`${JSON.stringify(scopes)}.filter((scope) => process.permission.has(scope))`)).toEqual([]);
   });
 
+  it('cannot grant itself any through its environment', async () => {
+    for (const NODE_OPTIONS of ['--allow-fs-read=* --allow-net', '--no-such-option']) {
+      expect(await runner.put('options', code, { env: { NODE_OPTIONS } })).toBe('');
+      const facts = "[process.permission.has('fs.read'), process.permission.has('net'), process.env.NODE_OPTIONS]";
+      expect(await evaluate(facts, runner, 'options')).toEqual([false, false, NODE_OPTIONS]);
+    }
+  });
+
   it.each(['fs', 'child_process', 'net', 'http', 'worker_threads', 'module', 'vm', 'v8', 'os', 'sqlite', 'inspector'])(
     'cannot get node:%s',
     async (name) => {

@@ -45,6 +45,7 @@ output.captureConsole();
 installWebClasses();
 globalThis.fetch = (input, init) => fetches.fetch(input, init);
 restrictGlobals(data.granted);
+Object.assign(process.env, data.env);
 
 post({ type: 'loading' });
 try {

@@ -31,6 +31,8 @@ export class Fetches {
   private readonly post: Post;
   private readonly bodies: Bodies;
   private readonly waiting = new Map<number, (outcome: Outcome) => void>();
+  /** A request's signal only follows the caller's while the request is alive, so the response body keeps it. */
+  private readonly requests = new WeakMap<object, Request>();
   private lastId = 0;
 
   constructor(post: Post, bodies: Bodies) {
@@ -41,7 +43,7 @@ export class Fetches {
   async fetch(input: RequestInput, init?: RequestInit): Promise<Response> {
     const request = new Request(input, init);
     if (request.url.startsWith('data:')) return nodeFetch(request.url);
-    const { method, signal, redirect } = request;
+    const { method, redirect } = request;
     const headers = new Headers(request.headers);
     const length = Number(headers.get('content-length') ?? Infinity);
     const streams = (init?.body ?? null) === null || init?.body instanceof ReadableStream;
@@ -49,7 +51,7 @@ export class Fetches {
     const body = buffers ? new Uint8Array(await request.arrayBuffer()) : request.body;
     let hop: Hop = { url: new URL(request.url), method, headers, body };
     for (let followed = 0; ; followed++) {
-      const response = await this.send(hop, signal);
+      const response = await this.send(hop, request);
       const location = redirects.has(response.status) ? response.headers.get('location') : null;
       if (location === null || redirect === 'manual') {
         return Object.defineProperties(response, { url: { value: hop.url.href }, redirected: { value: followed > 0 } });
@@ -65,7 +67,8 @@ export class Fetches {
     this.waiting.get(outcome.id)?.(outcome);
   }
 
-  private async send({ url, method, headers, body }: Hop, signal: AbortSignal): Promise<Response> {
+  private async send({ url, method, headers, body }: Hop, request: Request): Promise<Response> {
+    const { signal } = request;
     signal.throwIfAborted();
     const id = --this.lastId;
     const { promise, resolve } = Promise.withResolvers<Outcome | null>();
@@ -83,13 +86,14 @@ export class Fetches {
     this.waiting.delete(id);
     if (outcome === null) throw signal.reason;
     if (outcome.type === 'fetchFailed') throw failed(outcome.message, outcome.code);
-    return this.responseOf(id, outcome.answer);
+    return this.responseOf(id, outcome.answer, request);
   }
 
-  private responseOf(id: number, { status, statusText, headers: fields, body }: Answer): Response {
+  private responseOf(id: number, { status, statusText, headers: fields, body }: Answer, request: Request): Response {
     const headers = new Headers(pairsOf(fields));
     if (body === null) return new NodeResponse(null, { status, statusText, headers });
     let stream = this.bodies.read(id);
+    this.requests.set(stream, request);
     const coding = codings.get(headers.get('content-encoding')?.toLowerCase() ?? '');
     if (coding !== undefined) {
       stream = stream.pipeThrough(new DecompressionStream(coding) as TransformStream<Uint8Array, Uint8Array>);

@@ -7,7 +7,10 @@
 import type { FunctionContent, RunnerFailure } from '#proxy/contract/function-unit.ts';
 import type { LogLevel } from '#proxy/process/log.ts';
 
-export interface WorkerData extends Pick<FunctionContent, 'namespace' | 'name' | 'revision' | 'invoke' | 'triggers'> {
+export interface WorkerData extends Pick<
+  FunctionContent,
+  'namespace' | 'name' | 'revision' | 'invoke' | 'triggers' | 'env'
+> {
   /** JavaScript, with the lines and columns of the source. */
   readonly code: string;
   /** Built-in modules beyond the usual ones. */
