@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
-import { askAt, command, proxyAddress, TestSpace, untilReplaced } from '#test/support/cluster.ts';
+import { askAt, command, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/cluster.ts';
 import { until } from '#test/support/fleet.ts';
 
 const chart = join(import.meta.dirname, '..', '..', 'charts', 'easegress');
@@ -27,7 +27,16 @@ async function deploy(name: string, inline: string, more: object = {}): Promise<
   await space.apply([
     { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'FunctionSpec', metadata: { name }, spec },
   ]);
-  await space.kubectl('wait', '--for=condition=Ready', `function/${name}`, '--timeout=90s');
+  try {
+    await space.kubectl('wait', '--for=condition=Ready', `function/${name}`, '--timeout=40s');
+  } catch (error) {
+    const told = await Promise.all([
+      space.kubectl('get', `function/${name}`, '-o', 'jsonpath={.status}'),
+      space.kubectl('logs', 'deployment/easegress-runner'),
+      kubectl('logs', '-l', 'app.kubernetes.io/component=operator', '--tail=25'),
+    ]);
+    throw new Error(`${name} is not ready:\n${told.join('\n')}`, { cause: error });
+  }
 }
 
 beforeAll(async () => {
