@@ -160,7 +160,7 @@ class Client implements ApiClient {
 
   private send(request: ApiRequest, access: Access, flight: Flight): Promise<IncomingMessage> {
     const { method = 'GET', path, query, body, signal } = request;
-    const text = body === undefined ? null : Buffer.from(JSON.stringify(body));
+    const text = body === undefined ? null : Buffer.from(jsonOf(body));
     const headers: Record<string, string | number | string[]> = {
       ...this.cluster.headers,
       accept: request.accept ?? 'application/json',
@@ -310,4 +310,13 @@ function parse(text: string): unknown {
   } catch (error) {
     throw new AnswerError('the response is not JSON', { cause: error });
   }
+}
+
+/**
+ * Escapes what Go escapes. The API server keeps the `data` of a ControllerRevision as bytes and encodes it again for a patch.
+ * With a plain `=>` in it, it would refuse every patch as a change of that immutable field.
+ */
+function jsonOf(body: unknown): string {
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(body).replace(/[<>&\u2028\u2029]/g, escaped);
 }

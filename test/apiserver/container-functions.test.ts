@@ -145,6 +145,11 @@ describe.concurrent('a container function', { timeout: 90_000 }, () => {
     expect(await exists('/apis/apps/v1', 'deployments/admin-00001')).toBe(false);
   });
 
+  it('becomes ready with characters that the API server escapes', async () => {
+    await put('escaped', { args: ['(a) => a && a < 1', 'é\u2028😀\t\b\f\u007f'] });
+    expect(await reaches('escaped', 'Ready=True Ready')).toMatchObject({ latestReadyRevision: 'escaped-00001' });
+  });
+
   it('leaves a Service of the same name alone, and says so', async () => {
     const spec = { clusterIP: 'None', selector: { app: 'other' }, ports: [{ name: 'http', port: 80 }] };
     const other = await gateway.namespace.apply({
