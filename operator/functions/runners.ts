@@ -13,9 +13,11 @@ export function runnerInstances(
   const runners = acks.sessions.filter((session) => !session.quarantined && session.holds(unit));
   const [rejection] = runners.flatMap(({ rejected }) => rejected.get(unit) ?? []);
   const isLoaded = runners.every((runner) => runner.applied(unit) !== undefined && !runner.rejected.has(unit));
+  // The last report of a runner that has ended is still there.
+  const running = runners.length === 0 ? 0 : (workers ?? 0);
   return {
     isUp: runners.length > 0 && isLoaded,
-    counts: workers === null ? null : { replicas: workers, ready: workers },
+    counts: workers === null ? null : { replicas: running, ready: running },
     problem: rejection === undefined ? null : { reason: rejection.code, message: rejection.message },
     awaits:
       runners.length === 0 ? `No runner of namespace ${namespace} is connected.` : 'The runner is loading the code.',

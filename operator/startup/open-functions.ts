@@ -3,6 +3,7 @@
 
 import type { FleetState } from '#proxy/contract/fleet-topics.ts';
 import { allFunctions, runnerAudience } from '#proxy/contract/function-unit.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { IngressOptions } from '#operator/compile/ingress/options.ts';
@@ -28,6 +29,8 @@ export interface OpenFunctions {
   /** Connects them to the reports of proxies and runners. */
   readonly follow: (sharing: FleetSharing) => void;
 }
+
+const mostWorkers = 100_000;
 
 /** `host`: where the proxies are, or ``. `offset`: what they add to their ports. */
 export function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
@@ -68,8 +71,11 @@ export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writ
   const runners = new Map<string, FleetState['values']>();
   const workers = (namespace: string, revision: string): number | null => {
     const reported = runners.get(client === null ? allFunctions : runnerAudience(namespace));
-    return reported === undefined ? null : Number(reported[`${namespace}/${revision}`] ?? 0);
+    if (reported === undefined) return null;
+    // A tenant's runner can report any number, and the API server would refuse a status with it.
+    return Math.min(mostWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
   };
+  let functions: Functions | null = null;
   let backend: ClusterBackend | null = null;
 
   const create: StartFunctions = (store, refresh) => {
@@ -99,6 +105,7 @@ export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writ
   return {
     start(store, refresh) {
       const started = create(store, refresh);
+      functions = started;
       registerFunctionMetrics(metrics, started);
       if (backend !== null) registerScalingMetrics(metrics, backend.scaling);
       if (writing !== undefined) run.defer(writing.addresses.onChange(() => started.changed()));
@@ -106,6 +113,11 @@ export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writ
     },
     follow(sharing) {
       sharing.listens('functions', (report) => backend?.scaling.hear(report));
+      sharing.listens('runners', ({ fleet, values }) => {
+        if (sameValue(runners.get(fleet), values)) return;
+        runners.set(fleet, values);
+        functions?.changed();
+      });
     },
   };
 }
