@@ -350,6 +350,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   // Opens what the operator consists of, one file for each part.
   'operator/startup': { rooms: ['operator', 'proxy/process', 'proxy/primitives'] },
+  'operator/startup/open-functions.ts': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/peers': {
     rooms: [
       'operator/kubernetes',

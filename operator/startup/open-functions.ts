@@ -5,7 +5,6 @@ import type { FleetState } from '#proxy/contract/fleet-topics.ts';
 import { allFunctions, runnerAudience } from '#proxy/contract/function-unit.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { systemClock } from '#proxy/process/clock.ts';
-import type { Log } from '#proxy/process/log.ts';
 import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import type { Gateway } from '#operator/functions/addresses.ts';
 import { ClusterBackend } from '#operator/functions/cluster.ts';

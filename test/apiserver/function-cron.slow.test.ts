@@ -55,7 +55,9 @@ it(
     const before = pods.requests.length;
     await until('it is called again', () => pods.requests.length >= before + 6, 90);
 
-    const times = pods.requests.map((headers) => Date.parse(String(headers['x-scheduled-time'])) / 1000).toSorted();
+    const times = pods.requests
+      .map((headers) => Date.parse(String(headers['x-scheduled-time'])) / 1000)
+      .toSorted((a, b) => a - b);
     const gaps = times.slice(1).map((time, index) => time - (times[index] ?? 0));
     expect(gaps.filter((gap) => !(gap >= 1))).toEqual([]);
     // So a schedule of whole minutes loses one call at most.
