@@ -37,7 +37,7 @@ export interface KnownFunction {
 }
 
 export interface TableOptions {
-  readonly compiling: Pick<CompilerOptions, 'className' | 'functions' | 'tenancy'>;
+  readonly compiling: Partial<Pick<CompilerOptions, 'portMode' | 'className' | 'functions' | 'tenancy'>>;
   readonly objectOf: (key: string) => RawObject | undefined;
 }
 
