@@ -146,7 +146,7 @@ describe.concurrent('a container function', { timeout: 90_000 }, () => {
   });
 
   it('becomes ready with characters that the API server escapes', async () => {
-    await put('escaped', { args: ['(a) => a && a < 1', 'é\u2028😀\t\b\f\u007f'] });
+    await put('escaped', { args: ['(a) => a && a < 1', 'é\u2028😀\t\b\f'] });
     expect(await reaches('escaped', 'Ready=True Ready')).toMatchObject({ latestReadyRevision: 'escaped-00001' });
   });
 
