@@ -43,8 +43,8 @@ export function urlsOf(located: Located, gateway: Gateway, published: readonly s
     .map((host) => `${scheme}://${host}${port === usual ? '' : `:${port}`}${routePath(located)}`);
 }
 
-/** Null if the operator cannot reach the route. */
-export function callTargetOf(located: Located, gateway: Gateway): CallTarget | null {
+/** Null if the operator cannot reach the route. `label` stands in for a wildcard, and for any host. */
+export function callTargetOf(located: Located, gateway: Gateway, label: string): CallTarget | null {
   const { route } = located.spec;
   const tls = route.tls !== undefined;
   const outside = { host: gateway.host, port: tls ? gateway.https : gateway.http };
@@ -52,7 +52,6 @@ export function callTargetOf(located: Located, gateway: Gateway): CallTarget | n
   if (entrance === null || entrance.host === '') return null;
   const hosts = routeHosts(located).map(({ host }) => host);
   const stated = hosts.find((host) => !host.startsWith('*')) ?? hosts[0] ?? '*';
-  // A route without hosts only gets the hosts that nothing else serves.
-  const host = stated === '*' ? 'cron.invalid' : stated.replace('*', 'cron');
+  const host = stated.replace('*', label);
   return { tls, address: entrance.host, port: entrance.port, host, path: routePath(located) };
 }

@@ -1,6 +1,7 @@
 // One call of a cron trigger. It is an ordinary request to the function's route on a proxy, so that it starts instances, is
 // split between revisions and appears in logs and metrics like any other. It only ever connects to the gateway.
 
+import { randomBytes } from 'node:crypto';
 import { request as httpRequest, type OutgoingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { isIP } from 'node:net';
@@ -13,7 +14,8 @@ const marginMs = 10_000;
 
 /** Resolves with the status once the response has ended. */
 export async function callFunction(call: CronCall, gateway: Gateway, signal: AbortSignal): Promise<number> {
-  const target = callTargetOf(call, gateway);
+  // Whoever claimed a predictable host would get the call, with its data, instead of the function.
+  const target = callTargetOf(call, gateway, `cron-${randomBytes(8).toString('hex')}`);
   if (target === null) throw new Error('the operator has no address of the proxies; set --function-gateway');
   const { route, timeout, coldStart } = call.spec;
   const [first = 'POST'] = route.methods;

@@ -93,12 +93,12 @@ const gateway: Gateway = {
 
 describe('the addresses of a function', () => {
   it.each([
-    [{}, 'http://[2001:db8::1]/fn/shop/tick', 'edge:80 cron.invalid'],
+    [{}, 'http://[2001:db8::1]/fn/shop/tick', 'edge:80 cron'],
     [{ hosts: ['*.a.test'], path: '/x' }, 'http://*.a.test/x', 'edge:80 cron.a.test'],
     [{ hosts: ['a.test'], tls: { secretName: 'a' } }, 'https://a.test/', 'edge:8443 a.test'],
-    [{ visibility: 'cluster' }, 'http://inner/fn/shop/tick', 'inner:80 cron.invalid'],
+    [{ visibility: 'cluster' }, 'http://inner/fn/shop/tick', 'inner:80 cron'],
   ])('follow the route %j', (route, url, call) => {
-    const target = callTargetOf(located({ route }), gateway);
+    const target = callTargetOf(located({ route }), gateway, 'cron');
     expect(urlsOf(located({ route }), gateway, ['2001:db8::1'])).toEqual([url]);
     expect(`${target?.address}:${target?.port} ${target?.host}`).toBe(call);
   });
@@ -127,6 +127,18 @@ describe('a cron call', () => {
       'ce-id': '1970-01-01T00:01:00Z-0',
       'ce-source': '/namespaces/shop/functions/tick',
     });
+  });
+
+  it('to a route without hosts has a host that no other object can claim, not even with a wildcard', async () => {
+    const hosts = new Set<string | undefined>();
+    await using server = createServer((request, response) => {
+      hosts.add(request.headers.host);
+      response.end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const local = { ...gateway, host: '127.0.0.1', http: (server.address() as AddressInfo).port };
+    await Promise.all([1, 2].map(() => callFunction({ ...located({}), ...call }, local, signal)));
+    expect([...hosts]).toEqual([expect.stringMatching(/^[^.]+$/), expect.stringMatching(/^[^.]+$/)]);
   });
 
   it('says which flag is missing', async () => {
