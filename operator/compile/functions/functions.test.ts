@@ -174,6 +174,29 @@ describe('the route of a function', () => {
     expect(compiled(hidden).codes('a')).toEqual(['PortNotExposed']);
   });
 
+  it.each([
+    [{}, []],
+    [{ address: '192.0.2.1' }, []],
+    [{ address: '127.0.0.1' }, ['owner/Ingress/private/*']],
+  ])('shares the private port of a folder with an HTTPServer only on loopback: %j', (address, owners) => {
+    const server = rawObject('HTTPServer', 'web', { port: 8081, ...address, rules: [{ host: 'b.io', paths: [] }] });
+    const { names, codes } = compiled([fn('a', { route: { visibility: 'cluster' } }), server], {
+      ingress: { ...ingressOfFiles, private: 8081 },
+    });
+    expect(names('owner').filter((name) => name.includes('private'))).toEqual(owners);
+    expect(codes('a')).toEqual(owners.length === 0 ? ['PortSettingConflict'] : []);
+  });
+
+  it.each([
+    [{ path: '/api' }, 1],
+    [{ path: '/', stripPrefix: false }, 1],
+    [{ path: '/api', stripPrefix: false }, 0],
+    [{ path: '/hook', pathType: 'Exact' }, 0],
+  ])('is only selected by name if its route exposes all paths of the function: %j', (route, count) => {
+    const paths = compiled([fn('a', { route })]).paths('a');
+    expect(paths.filter(({ headers }) => headers.length > 0)).toHaveLength(count);
+  });
+
   it('runs `pipelineRef` before `requestAdaptor` and the call', () => {
     const before = rawObject('Pipeline', 'auth', {
       filters: [{ name: 'function', kind: 'Validator', headers: { 'X-Key': { values: ['k'] } } }],

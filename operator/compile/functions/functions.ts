@@ -73,7 +73,7 @@ function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeli
     if (share === null) continue;
     const tag = tags.get(entry.host) ?? '';
     const base = { ...openPath, pipeline, setHeaders: tag === '' ? {} : { [tagHeader]: tag } };
-    const paths = [...ownPath(object, share, base), pathByName(read, object, base)];
+    const paths = [...ownPath(object, share, base), ...pathByName(read, object, base)];
     units.push(...memberRules(read, source, { entry, share, paths }));
     diagnostics.push(...conflicts(object, source, entry, share));
   }
@@ -104,16 +104,14 @@ function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent
 
 /**
  * It ranks below all paths of the host. Otherwise a client could put the response of a function into a shared cache, under
- * the URL of another application.
+ * the URL of another application. Empty if the route only exposes some paths of the function, because this passes any.
  */
-function pathByName(read: Reader, object: FunctionObject, base: PathContent): PathContent {
+function pathByName(read: Reader, object: FunctionObject, base: PathContent): PathContent[] {
   const { namespace, name, spec } = object;
+  if (spec.route.pathType === 'Exact' || (!spec.route.stripPrefix && routePath(object) !== '/')) return [];
   const values = [`${namespace}/${name}`, ...(namespace === read.get(functionOptions, '').homeNamespace ? [name] : [])];
-  return {
-    ...base,
-    headers: [{ key: nameHeader, values, regexp: '' }],
-    methods: routedMethods(object, spec.route.methods),
-  };
+  const headers = [{ key: nameHeader, values, regexp: '' }];
+  return [{ ...base, headers, methods: routedMethods(object, spec.route.methods) }];
 }
 
 /** DELETE cancels an asynchronous call. With a new method from the adaptor, the filter could not tell it from a call. */

@@ -22,6 +22,7 @@ export type IngressPort = (typeof ingressPorts)[number];
 
 /** Without a cluster, only clients on the same machine count as inside. */
 const privateAddress = '127.0.0.1';
+const loopback = /^(?:127(?:\.\d+){3}|::1|localhost)$/;
 
 /** Name of the listener for Ingress hosts, or null. Key: an IngressPort. */
 export const ingressPortCell: CellKind<string | null> = {
@@ -33,6 +34,8 @@ export const ingressPortCell: CellKind<string | null> = {
     const number = options[port as IngressPort];
     if (number === null) return null;
     const settings = settingsOf(read, String(number));
+    const isOfFolder = port === 'private' && read.get(fleetInput, '') === null;
+    if (isOfFolder && settings !== null && !loopback.test(settings.address)) return null;
     if (settings !== null) return settings.https === (port === 'https') ? listenerOf(number, settings.address) : null;
     if (port === 'private') return listenerOf(number, privateAddress);
     return options.alwaysOpen || isNeeded(read, port === 'https') ? listenerOf(number, '') : null;

@@ -53,7 +53,8 @@ export function shareOf(read: Reader, { origin, createdAt }: RouteMember, entry:
       diagnostics.push(diagnostic('HostConflict', origin, field, message));
       taken.push(port);
     } else if (port !== 'https') {
-      const message = `an HTTPServer uses port ${number} with TLS, so this route is not served there; change the port of the HTTPServer`;
+      const how = port === 'private' ? 'with TLS or on an address other than loopback' : 'with TLS';
+      const message = `an HTTPServer uses port ${number} ${how}, so this route is not served there; change the port of the HTTPServer`;
       diagnostics.push(diagnostic('PortSettingConflict', origin, field, message));
     }
   }

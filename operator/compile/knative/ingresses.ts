@@ -85,7 +85,7 @@ function portFindings(read: Reader, { origin }: Source, { index, isPublic }: Kna
   if (read.get(ingressPortCell, isPublic ? 'http' : 'private') !== null) return [];
   const message = isPublic
     ? 'an HTTPServer uses the HTTP port of Ingresses with TLS; change the port of the HTTPServer'
-    : 'there is no private gateway without TLS, so the rule is not served; set --private-port';
+    : 'there is no private gateway without TLS, so the rule is not served; set --private-port to a port that no HTTPServer uses';
   return [diagnostic('PortNotExposed', origin, `spec.rules[${index}].visibility`, message)];
 }
 
