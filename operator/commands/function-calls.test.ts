@@ -10,7 +10,7 @@ import { validate } from './validate.ts';
 const inline = { runtime: 'inline', source: { inline: "export default () => new Response('hi')" } };
 const hello = (spec: object = {}) => object('FunctionSpec', 'hello', { ...inline, ...spec });
 
-const explained = (url: string, ...objects: Parameters<typeof manifest>) =>
+const explained = (url: string, ...objects: readonly Readonly<Record<string, unknown>>[]) =>
   runCommand((argv, terminal) => explainCommand(argv, terminal, explain), [url, '-f', '-'], manifest(...objects));
 
 describe('explain', () => {
