@@ -101,7 +101,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs]
     verbs: [get, list, watch]
 ---
 # Source: easegress/templates/aggregated-roles.yaml
@@ -120,7 +120,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 # Source: easegress/templates/rbac.yaml
@@ -154,6 +154,10 @@ rules:
 - apiGroups: [easegress.megaease.com]
   resources: [globalfilters]
   verbs: [list, watch]
+# Without this rule, functions are not served.
+- apiGroups: [easegress.megaease.com]
+  resources: [functionspecs]
+  verbs: [list, watch]
 # Without this rule, nothing is served, because services cannot be read.
 - apiGroups: ['']
   resources: [services]
@@ -176,7 +180,7 @@ rules:
   verbs: [list, watch]
 # Without this rule, Easegress's objects get no conditions.
 - apiGroups: [easegress.megaease.com]
-  resources: [httpservers/status, pipelines/status, filters/status, globalfilters/status]
+  resources: [httpservers/status, pipelines/status, filters/status, globalfilters/status, functionspecs/status]
   verbs: [patch]
 # Without this rule, Ingresses get no address.
 - apiGroups: [networking.k8s.io]
@@ -685,7 +689,7 @@ webhooks:
     rules:
       - apiGroups: [easegress.megaease.com]
         apiVersions: [v1alpha1]
-        resources: [httpservers, pipelines, filters, globalfilters]
+        resources: [httpservers, pipelines, filters, globalfilters, functionspecs]
         operations: [CREATE, UPDATE]
         scope: Namespaced
       - apiGroups: [networking.k8s.io]
