@@ -48,20 +48,60 @@ type Program = ReturnType<typeof parse>['program'];
 function faultOf(code: string): string {
   try {
     const { program } = parse(code, { sourceType: 'module', plugins: ['typescript'], attachComment: false });
-    return unsupported(program) || (hasDefaultExport(program) ? '' : noExport);
+    return unsupported(program) || exportProblem(program, code);
   } catch (error) {
     if (error instanceof RangeError) return 'the code is nested too deeply; simplify it';
     if (!(error instanceof SyntaxError) || !('loc' in error)) throw error;
+    // The parser gives each of its errors a position.
+    const position = error.loc as Position;
+    if (isJsx(code)) return at(position, 'JSX is not supported; compile it first, for example with esbuild');
     const reason = error.message
       .replace(/\.? \(\d+:\d+\)$/, '')
       .replace(/^This experimental syntax.*/s, 'Unsupported syntax');
-    // The parser gives each of its errors a position.
-    return at(error.loc as Position, reason.slice(0, 200));
+    return at(position, reason.slice(0, 200));
   }
 }
 
-const noExport =
-  "the code has no default export; write `export default async (request, context) => new Response('hi')`";
+function isJsx(code: string): boolean {
+  try {
+    parse(code, { sourceType: 'module', plugins: ['typescript', 'jsx'], attachComment: false });
+    return true;
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof RangeError) return false;
+    throw error;
+  }
+}
+
+const usualForm = "`export default async (request, context) => new Response('hi')`";
+
+/** How other platforms register a handler. */
+const otherForms: readonly (readonly [RegExp, string])[] = [
+  [/\b(?:module\.exports|exports\.\w+)\s*=/, 'CommonJS is not supported, so '],
+  [/\b(?:Deno\.serve|Bun\.serve|createServer|\.listen)\(/, 'a function does not start a server, so '],
+  [/\baddEventListener\(\s*['"]fetch/, 'there is no `fetch` event, so '],
+];
+
+/** A handler for Node's `http` or Express, as in `(req, res) => res.end()`, would load and then fail on every call. */
+const writesResponse = /\b(res|response)\.(?:end|send|write|writeHead|setHeader|status|json)\(/g;
+
+function exportProblem(program: Program, code: string): string {
+  if (!hasDefaultExport(program)) {
+    const why = otherForms.find(([form]) => form.test(code))?.[1] ?? '';
+    return `the code has no default export; ${why}write ${usualForm}`;
+  }
+  const handler = program.body.find((statement) => statement.type === 'ExportDefaultDeclaration')?.declaration;
+  if (handler?.loc === undefined || handler.loc === null) return '';
+  if (handler.type === 'ClassDeclaration') {
+    return at(handler.loc.start, `the default export is a class; export an instance of it, or write ${usualForm}`);
+  }
+  const second = 'params' in handler ? handler.params[1] : undefined;
+  const name = second?.type === 'Identifier' ? second.name : '';
+  if (!code.matchAll(writesResponse).some(([, receiver]) => receiver === name)) return '';
+  return at(
+    handler.loc.start,
+    `handlers in the style of Node.js, which write to \`${name}\`, are not supported; return a Response, as in ${usualForm}`,
+  );
+}
 
 function at({ line, column }: Position, problem: string): string {
   return `line ${line}, column ${column + 1}: ${problem}`;

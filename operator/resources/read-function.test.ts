@@ -8,6 +8,7 @@ import { readFunction, templateOf } from './read-function.ts';
 
 const inline = { runtime: 'inline', source: { inline: 'export default () => new Response()' } };
 const container = { runtime: 'container', image: 'a' };
+const cpu = { ...container, scale: { metric: 'cpu', min: 1 }, resources: { requests: { cpu: 1 } } };
 
 describe('the code of an inline function', () => {
   it.each([
@@ -16,6 +17,7 @@ describe('the code of an inline function', () => {
     'declare enum A { a } interface B { b: 1 } namespace C { export type D = 1 } export default { fetch() {} }',
     '#!/usr/bin/env node\r\nexport default () => "grüß dich 😀"',
     '\uFEFFexport default () => {}',
+    'export default async (req, context) => { const res = await fetch(req); return Response.json(await res.json()) }',
   ])('is accepted: %s', (code) => {
     expect(codeFault(code)).toBe('');
   });
@@ -28,7 +30,13 @@ describe('the code of an inline function', () => {
     ['enum A { a }\nexport default A', 'line 1, column 1: `enum` is not supported'],
     ["import _ from 'lodash';\nexport default _", 'line 1, column 1: "lodash" cannot be imported'],
     ["export { default } from './other.js'", '"./other.js" cannot be imported'],
-    ['module.exports = () => {}', 'the code has no default export'],
+    ['module.exports = () => {}', 'no default export; CommonJS is not supported, so write `export default'],
+    ['Deno.serve(() => new Response())', 'does not start a server, so write `export default'],
+    ["addEventListener('fetch', () => {})", 'there is no `fetch` event'],
+    ['export default (req, res) => { res.end() }', 'line 1, column 16: handlers in the style of Node.js'],
+    ['export default function (req: A, res: B) { res.status(200).json(1) }', 'return a Response'],
+    ['export default class { fetch() {} }', 'is a class; export an instance'],
+    ['export default () => <h1>a</h1>', 'JSX is not supported; compile it first'],
     ['', 'the code has no default export'],
     [`export default ${'['.repeat(100_000)}`, 'nested too deeply'],
   ])('is refused (%#)', (code, fault) => {
@@ -71,6 +79,25 @@ describe('a FunctionSpec', () => {
     [{ ...inline, traffic: [{ revision: 'b-00001', percent: 100 }] }, 'expected a name such as `a-00001`'],
   ])('says what is wrong with %j', (spec, message) => {
     expect(found(spec)).toEqual([expect.stringContaining(message)]);
+  });
+
+  it.each([
+    [{ ...container, invoke: 'cloudevent' }, 'spec.invoke'],
+    [{ ...inline, async: { onFailure: { url: 'http://a.io' } } }, 'spec.async.onFailure'],
+    [
+      { ...container, runtime: 'knative', route: { requestAdaptor: { host: 'a.io' } } },
+      'spec.route.requestAdaptor.host',
+    ],
+    [{ ...inline, retry: { failures: [500] } }, 'spec.retry.failures'],
+    [{ ...cpu, scale: { ...cpu.scale, idleTimeout: '5m' } }, 'spec.scale.idleTimeout'],
+  ])('warns about the field without effect in %j', (spec, path) => {
+    expect(found(spec)).toEqual([expect.stringContaining(`FunctionFieldIgnored ${path}:`)]);
+  });
+
+  it('does not warn about these fields where they apply', () => {
+    const triggers = [{ cron: { schedule: '@daily' } }];
+    const more = { async: { enabled: true, queue: 5 }, retry: { maxAttempts: 2, failures: [500] } };
+    expect(found({ ...cpu, invoke: 'cloudevent', triggers, ...more })).toEqual([]);
   });
 
   it('needs a name that its revisions can be named after', () => {

@@ -21,7 +21,7 @@ export function readFunction(raw: Stated, name: string): Reading<FunctionSpec> {
   if (value === null) return { value: closedFunction(stated), findings };
   const all = [
     ...findings,
-    ...[nameRules, runtimeRules, envRules, scaleRules, callRules, trafficRules].flatMap((rules) => [
+    ...[nameRules, runtimeRules, envRules, scaleRules, callRules, switchRules, trafficRules].flatMap((rules) => [
       ...rules(value, { stated, name }),
     ]),
   ];
@@ -75,11 +75,11 @@ function invalid(path: FieldPath, message: string): Finding {
   return { code: 'InvalidField', path: ['spec', ...path], message };
 }
 
-function ignored(path: FieldPath, why: string): Finding {
+function ignored(path: FieldPath, why: string, remedy = 'remove it'): Finding {
   return {
     code: 'FunctionFieldIgnored',
     path: ['spec', ...path],
-    message: `\`${path.at(-1)}\` has no effect ${why}; remove it`,
+    message: `\`${path.at(-1)}\` has no effect ${why}; ${remedy}`,
   };
 }
 
@@ -115,6 +115,12 @@ function* runtimeRules(spec: FunctionFields, { stated }: Around): Generator<Find
   }
   if (image === undefined) yield invalid(['image'], `\`image\` is missing; \`runtime: ${runtime}\` needs one`);
   if (source !== undefined) yield ignored(['source'], why);
+  if (runtime === 'knative' && (spec.route.requestAdaptor?.host ?? '') !== '') {
+    yield ignored(['route', 'requestAdaptor', 'host'], `${why}, because Knative finds the function by its own host`);
+  }
+  if (spec.invoke === 'cloudevent' && spec.triggers.length === 0) {
+    yield ignored(['invoke'], `${why} and no cron trigger`, 'remove it; the container gets events as they were sent');
+  }
   for (const [index, volume] of spec.volumes.entries()) {
     if (Object.keys(volume).length === 2) continue;
     yield invalid(
@@ -165,9 +171,10 @@ function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: 
   } else if (metric === 'cpu' && (resources.requests?.['cpu'] ?? resources.limits?.['cpu']) === undefined) {
     yield wrong('metric', 'CPU use is measured as a share of `resources.requests.cpu`, which is missing; set it');
   }
-  if (runtime !== 'inline') return;
   for (const field of Object.keys(stated['scale'] ?? {})) {
-    if (field === 'window' || field === 'initial') yield ignored(['scale', field], 'with `runtime: inline`');
+    if (metric === 'cpu' && field === 'idleTimeout') yield ignored(['scale', field], 'with `metric: cpu`');
+    if (runtime === 'inline' && (field === 'window' || field === 'initial'))
+      yield ignored(['scale', field], 'with `runtime: inline`');
   }
 }
 
@@ -211,6 +218,18 @@ function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding
         'events are only filtered with `runtime: inline` and `invoke: cloudevent`; set both, or filter them in the function',
       );
     }
+  }
+}
+
+/** Settings of a feature that is off by default. Whoever switches it off explicitly may keep them. */
+function* switchRules(_: FunctionFields, { stated }: Around): Generator<Finding> {
+  for (const [group, toggle, remedy] of [
+    ['async', 'enabled', 'add `enabled: true`'],
+    ['retry', 'maxAttempts', 'add `maxAttempts: 2` or more'],
+  ] as const) {
+    const fields = Object.keys(stated[group] ?? {});
+    if (fields.includes(toggle)) continue;
+    for (const field of fields) yield ignored([group, field], `without \`${toggle}\``, remedy);
   }
 }
 

@@ -168,9 +168,35 @@ describe('a function in TypeScript', () => {
   });
 });
 
+describe('code from another platform', () => {
+  it('gets the arguments of Cloudflare Workers in the method `fetch`, and has `self`', async () => {
+    const worker = `export default { name: 'own', fetch(request, env, ctx) {
+      ctx.waitUntil(Promise.resolve());
+      return Response.json([this.name, request.method, env.PLAIN, ctx.revision, self === globalThis]);
+    } }`;
+    await runner.put('worker', worker, { env });
+    expect(JSON.parse(await runner.text('worker'))).toEqual(['own', 'GET', env.PLAIN, 'worker', true]);
+  });
+
+  it('has not failed if it writes a body that nobody reads', async () => {
+    const writes = `export default () => {
+      const { readable, writable } = new TransformStream();
+      const writer = writable.getWriter();
+      (async () => { try { for (;;) await writer.write('a'); } finally { setTimeout(() => console.log('ended')); } })();
+      return new Response(readable);
+    }`;
+    await runner.put('writes', writes);
+    await runner.call('writes', '/', { method: 'HEAD' });
+    await logged({ function: 'shop/writes', text: 'ended' });
+    expect(runner.logs.filter((line) => line['function'] === 'shop/writes' && line['level'] === 'error')).toEqual([]);
+  });
+});
+
 describe('a change', () => {
   it.each([
     ['\nthrow new Error("no database");', 'line 2, column 7: Error: no database'],
+    ['Deno.env.get("A")', 'Deno is not defined; use the standard web APIs, and `process.env`'],
+    ['import "node:fs"', 'may not use this module; use `runtime: container`'],
     ['export default 1', 'TypeError: the default export is not a function'],
     ['\n\nlet a = (;', 'line 3: SyntaxError: Expression expected'],
   ])('is rejected for %j, with the place', async (broken, message) => {

@@ -98,6 +98,13 @@ describe('an inline function', () => {
     expect(await seen('/fn/default/echo/a')).toEqual({ url: 'http://a.test/x', mark: 'set' });
   });
 
+  it('learns the prefix that was removed, whatever the client says', async () => {
+    const code = 'export default (request) => new Response(request.headers.get("x-forwarded-prefix"))';
+    await create('prefixed', manifest(fn('prefixed', code, { route: { path: '/$host/é/' } })));
+    const answer = await world.ask(port, get('/$host/%C3%A9/a', 'a.test', 'X-Forwarded-Prefix: /other'));
+    expect(answer).toMatchObject({ body: '/%24host/%C3%A9' });
+  });
+
   it('is only called if its `pipelineRef` lets the request pass, also when it is selected by name', async () => {
     await create('report', objectsIn('docs/functions.md')[1] ?? '');
     expect(await world.get(port, '/report')).toMatchObject({ status: 400 });

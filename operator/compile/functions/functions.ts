@@ -8,6 +8,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent } from '#proxy/contract/units.ts';
 import { tagHeader } from '#proxy/filters/schemas.ts';
+import { escapePath } from '#proxy/primitives/request-path.ts';
 import { routeHosts, routePath } from '#operator/resources/function-route.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type Output, sameOutput, type Source } from '../emit.ts';
@@ -99,7 +100,15 @@ function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent
   const path = routePath(object);
   const match = pathType === 'Exact' ? { path } : { pathPrefix: path };
   const rewriteTarget = stripPrefix && path !== '/' ? '/' : '';
-  return [{ ...base, ...match, rewriteTarget, methods: routedMethods(object, methods) }];
+  const prefix = rewriteTarget === '' ? {} : { 'X-Forwarded-Prefix': prefixHeader(path) };
+  const setHeaders = { ...base.setHeaders, ...prefix };
+  return [{ ...base, ...match, rewriteTarget, setHeaders, methods: routedMethods(object, methods) }];
+}
+
+/** Without it, the function could not make links and redirects to itself. */
+function prefixHeader(path: string): string {
+  // In `setHeaders`, a dollar sign starts a variable.
+  return escapePath(path.replace(/\/$/, '')).replaceAll('$', '%24');
 }
 
 /**

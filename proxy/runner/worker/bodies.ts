@@ -13,6 +13,9 @@ interface Outgoing {
   readonly ended: (error: unknown) => void;
 }
 
+/** Why a body is cancelled. Code that still writes to it fails with this value, which is no fault of its own. */
+export const unread = new DOMException('nobody reads the rest of the body', 'AbortError');
+
 export class Bodies {
   private readonly post: Post;
   private readonly incoming = new Map<number, Incoming>();
@@ -91,7 +94,7 @@ export class Bodies {
     if (outgoing === undefined) return;
     this.outgoing.delete(id);
     // The stream may have failed already, which nobody is left to hear.
-    outgoing.reader.cancel().catch(() => {});
+    outgoing.reader.cancel(unread).catch(() => {});
     outgoing.ended(null);
   }
 }

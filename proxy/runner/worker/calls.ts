@@ -1,7 +1,7 @@
 // Calls the function and posts what it returns. A call is done when its response has been sent and the promises of
 // `waitUntil` have settled, or when the main thread says that its time is up.
 
-import type { Bodies } from './bodies.ts';
+import { unread, type Bodies } from './bodies.ts';
 import { EventError } from './cloud-events.ts';
 import { callWithEvents } from './event-calls.ts';
 import { cell, type CallMessage, type Post, type WorkerData } from './messages.ts';
@@ -95,7 +95,7 @@ class Call implements RequestParts {
     const { answer, stream } = response;
     if (this.aborted) {
       // A failed stream has nobody left to tell.
-      stream?.cancel().catch(() => {});
+      stream?.cancel(unread).catch(() => {});
       return this.settle();
     }
     if (stream !== null) this.kit.bodies.write(id, stream, (error) => this.settle(error));

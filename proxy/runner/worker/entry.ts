@@ -44,6 +44,8 @@ process.on('unhandledRejection', (error) => output.error(error));
 output.captureConsole();
 installWebClasses();
 globalThis.fetch = (input, init) => fetches.fetch(input, init);
+// Packages that are bundled for browsers or workers find the globals by this name.
+Reflect.set(globalThis, 'self', globalThis);
 restrictGlobals(data.granted);
 Object.assign(process.env, data.env);
 
@@ -55,10 +57,10 @@ try {
   post({ type: 'loadFailed', fault: faultOf(error) });
 }
 
-/** Accepts a function, or an object with a method `fetch`, as other platforms and their frameworks use. */
+/** Accepts a function, or an object whose method `fetch` takes the arguments that Cloudflare Workers and Hono expect. */
 function handlerOf({ default: exported }: { readonly default?: unknown }): Handler {
   if (typeof exported === 'function') return exported as Handler;
   const method = (exported as { readonly fetch?: unknown } | null | undefined)?.fetch;
-  if (typeof method === 'function') return (method as Handler).bind(exported);
+  if (typeof method === 'function') return (input, context) => method.call(exported, input, context.env, context);
   throw new TypeError("the default export is not a function; write `export default (request) => new Response('hi')`");
 }

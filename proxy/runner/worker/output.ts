@@ -5,11 +5,15 @@ import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { inspect } from 'node:util';
 import type { LogLevel } from '#proxy/process/log.ts';
+import { unread } from './bodies.ts';
 import type { Located, LogMessage, Post } from './messages.ts';
 
 /** The function's module has a URL of this scheme, which stack traces show. */
 export const sourceScheme = 'function:';
 const frame = /^\s+at .*\bfunction:[^\s:]+:(\d+):(\d+)\)?$/m;
+
+const foreignGlobal = /^(?:Deno|Bun|Netlify) is not defined$/;
+const ownGlobals = '; use the standard web APIs, and `process.env` for variables';
 
 const linesAtOnce = 1000;
 const linesPerSecond = 200;
@@ -71,7 +75,7 @@ export class Output {
   }
 
   error(error: unknown, requestId = ''): void {
-    if (this.admits()) this.send(faultOf(error), 'error', 'error', requestId);
+    if (error !== unread && this.admits()) this.send(faultOf(error), 'error', 'error', requestId);
   }
 
   private admits(): boolean {
@@ -98,7 +102,8 @@ export function faultOf(error: unknown): Located {
     if (!(error instanceof Error))
       return { ...placeOf(''), text: `threw ${inspect(error, { breakLength: Infinity })}` };
     const cause = error.cause instanceof Error ? ` (${error.cause.message})` : '';
-    return { ...placeOf(error.stack ?? ''), text: `${error.name}: ${error.message}${cause}`.slice(0, longestText) };
+    const text = `${error.name}: ${error.message}${cause}${foreignGlobal.test(error.message) ? ownGlobals : ''}`;
+    return { ...placeOf(error.stack ?? ''), text: text.slice(0, longestText) };
   } catch {
     return { ...placeOf(''), text: 'threw a value that cannot be read' };
   }

@@ -2,7 +2,7 @@
 // still signal processes, read the runner's environment from `process.report`, and talk to other workers. Modules are
 // allowed by a list, so that one which a later Node adds stays out.
 
-import { registerHooks } from 'node:module';
+import { isBuiltin, registerHooks } from 'node:module';
 import type { WorkerData } from './messages.ts';
 import { LocatedError, sourceScheme } from './output.ts';
 
@@ -87,10 +87,13 @@ function allowList(granted: readonly string[]): (specifier: string) => string | 
 }
 
 function refusal(specifier: string, code: string): LocatedError {
-  const remedy = /^(node:)?(https?|http2|net|tls|dns|dgram)$/.test(specifier)
-    ? 'use `fetch`'
-    : 'a function is one module that can import some built-in ones, such as `node:crypto`; bundle packages into it';
   const quoted = [`'${specifier}'`, `"${specifier}"`];
   const line = code.split('\n').findIndex((text) => quoted.some((form) => text.includes(form))) + 1;
-  return new LocatedError(`cannot import \`${specifier}\`: ${remedy}`, line);
+  return new LocatedError(`cannot import \`${specifier}\`: ${remedyFor(specifier)}`, line);
+}
+
+function remedyFor(specifier: string): string {
+  if (/^(node:)?(https?|http2|net|tls|dns|dgram)$/.test(specifier)) return 'use `fetch`';
+  if (isBuiltin(specifier)) return 'inline functions may not use this module; use `runtime: container`';
+  return 'a function is a single file; bundle the package into it';
 }
