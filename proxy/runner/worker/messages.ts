@@ -102,4 +102,4 @@ export type FromWorker =
   | { readonly type: 'done'; readonly id: number }
   | { readonly type: 'abortFetch'; readonly id: number };
 
-export type Post = (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void;
+export type Post = (message: FromWorker, transfer?: ArrayBuffer[]) => void;
