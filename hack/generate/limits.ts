@@ -6,8 +6,6 @@ import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { maxRegoBytes, regoTimeoutMs } from '#operator/sources/rego/opa-build.ts';
 import { maxEncoderStreams } from '#proxy/compression/compressed-body.ts';
-import { mostAsyncBytes } from '#proxy/filters/function/async-queue.ts';
-import { longestAsyncBody } from '#proxy/filters/function/async-run.ts';
 import { mirrorLimits } from '#proxy/filters/proxy/mirror.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
@@ -35,7 +33,6 @@ import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
 import { mostMembers } from '#operator/compile/ingress/hosts.ts';
 import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
-import { mostCode } from '#operator/resources/function-template.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { knativeBounds } from '#operator/knative/routes.ts';
@@ -43,6 +40,7 @@ import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';
+import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
 import { wasmRows } from './wasm-limits.ts';
@@ -70,6 +68,9 @@ ${table(head, connections())}
 ## Memory and processes
 
 ${table(head, processes())}
+## Functions and WebAssembly
+
+${table(head, [...functionRows(size), ...wasmRows(size)])}
 ## Objects
 
 The conditions of an object report exceeded limits, and \`easegress validate\` reports them beforehand. The last column applies
@@ -360,12 +361,6 @@ function processes(): Row[] {
       'the others wait for a later round, with an equal share on each proxy; `easegress_proxy_limit_shares_truncated`',
     ],
     [
-      'asynchronous calls of functions: one body; memory per data thread',
-      `${size(longestAsyncBody)}; ${size(mostAsyncBytes)}, at most a quarter of the memory for clients, and half of that per function`,
-      '`--memory-budget`',
-      '413; 503; `easegress_function_async_events_total{event="refused"}`',
-    ],
-    [
       'live states in `easegress status`',
       `${count(maxStates)}, or ${size(maxReportBytes)}`,
       none,
@@ -389,7 +384,6 @@ function objects(): Row[] {
       none,
       '`PolicyNotCompiled`: proxies keep the previous pipeline',
     ],
-    ...wasmRows(size),
     ['size of a file that a filter names', size(maxFileBytes), none, '`ValueNotFound`: the pipeline answers 503'],
     [
       'manifests in a folder',
@@ -443,7 +437,6 @@ function objects(): Row[] {
       none,
       all,
     ],
-    ['characters in the code of an inline function', count(mostCode), none, closed('the route answers 503')],
     [
       'Ingresses and functions with the same host, or without one',
       count(mostMembers),

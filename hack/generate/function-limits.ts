@@ -1,0 +1,39 @@
+// The rows of functions on the page of limits.
+
+import { usualMaxWorkers } from '#proxy/contract/function-unit.ts';
+import { mostAsyncBytes } from '#proxy/filters/function/async-queue.ts';
+import { longestAsyncBody } from '#proxy/filters/function/async-run.ts';
+import { runnerSettingsSchema } from '#proxy/runner/settings.ts';
+import { mostReplicas } from '#operator/functions/manifests.ts';
+import { functionSpecSchema } from '#operator/resources/function-spec.ts';
+import { mostCode } from '#operator/resources/function-template.ts';
+
+export function functionRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
+  const { timeout, coldStart, async } = functionSpecSchema.parse({ runtime: 'inline' });
+  const { functionMemory } = runnerSettingsSchema.parse({});
+  const count = (value: number): string => value.toLocaleString('en');
+  return [
+    ['duration of a call of a function', timeout, '`timeout`, up to 15m', '504'],
+    [
+      'requests that wait for an instance, per proxy; their wait',
+      `${count(coldStart.queue)}; ${coldStart.timeout}`,
+      '`coldStart`',
+      '503; 504',
+    ],
+    [
+      'instances of a revision: Pods; workers in a runner',
+      `${count(mostReplicas)}; ${usualMaxWorkers}`,
+      '`scale.max`',
+      'the instances share the load, up to their `concurrency`',
+    ],
+    ['characters of inline code', count(mostCode), 'none', '`InvalidField`: the route answers 503'],
+    ['memory of a worker', `${functionMemory} MiB`, '`resources.limits.memory`', '500, and the worker is replaced'],
+    ['unfinished asynchronous calls, per proxy', count(async.queue), '`async.queue`', '503'],
+    [
+      'asynchronous calls: one body; memory per data thread',
+      `${size(longestAsyncBody)}; ${size(mostAsyncBytes)}, at most a quarter of the memory for clients, and half of that per function`,
+      '`--memory-budget`',
+      '413; 503; `easegress_function_async_events_total{event="refused"}`',
+    ],
+  ];
+}
