@@ -96,7 +96,7 @@ function exportProblem(program: Program, code: string): string {
   }
   const second = 'params' in handler ? handler.params[1] : undefined;
   const name = second?.type === 'Identifier' ? second.name : '';
-  if (!code.matchAll(writesResponse).some(([, receiver]) => receiver === name)) return '';
+  if (![...code.matchAll(writesResponse)].some(([, receiver]) => receiver === name)) return '';
   return at(
     handler.loc.start,
     `handlers in the style of Node.js, which write to \`${name}\`, are not supported; return a Response, as in ${usualForm}`,
