@@ -141,7 +141,9 @@ function unknownField(walk: Walk, shape: ObjectShape, name: string, path: FieldP
     const message = `there is no field \`${shown}\` here, and there are ${mostLookedFor} more unknown fields; remove them all, because one of them could be meant to restrict access`;
     return { code: 'UnknownProtectingField', path, message };
   }
-  const near = nearest(name, Object.keys(shape.fields));
+  const reference = `${name}Ref`;
+  const isReference = Object.hasOwn(shape.fields, reference) && metaOf(shape.fields[reference] as z.ZodType).protects;
+  const near = isReference ? reference : nearest(name, Object.keys(shape.fields));
   const { protects: nearProtects, inactive } =
     near === null ? { protects: false, inactive: false } : metaOf(shape.fields[near] as z.ZodType);
   const elsewhere = near !== null && sameLetters(near, name) ? [] : fieldsCalled(walk.root, name);

@@ -208,9 +208,32 @@ describe('the route of a function', () => {
   });
 
   it.each([
+    [['PipelineInvalid'], [{ filter: 'key', jumpIf: { invalid: 'deny' } }, { filter: 'END' }, { filter: 'deny' }]],
+    [['PipelineInvalid'], [{ filter: 'key', jumpIf: { invalid: 'deny', '': 'END' } }, { filter: 'deny' }]],
+    [
+      [],
+      [
+        { filter: 'key', jumpIf: { invalid: 'deny', '': 'mark' } },
+        { filter: 'deny' },
+        { filter: 'END' },
+        { filter: 'mark' },
+      ],
+    ],
+  ])('needs a `pipelineRef` whose accepted requests reach its last node: %j', (codes, flow) => {
+    const filters = [
+      { name: 'key', kind: 'Validator', headers: { 'X-Key': { values: ['k'] } } },
+      { name: 'deny', kind: 'ResponseBuilder', template: 'statusCode: 403' },
+      { name: 'mark', kind: 'RequestAdaptor', header: { set: { 'X-Member': 'yes' } } },
+    ];
+    const route = { pipelineRef: { name: 'auth' } };
+    expect(compiled([fn('a', { route }), rawObject('Pipeline', 'auth', { flow, filters })]).codes('a')).toEqual(codes);
+  });
+
+  it.each([
     ['PipelineNotFound', { route: { pipelineRef: { name: 'none' } } }],
     ['PipelineInvalid', { route: { pipelineRef: { name: 'broken' } } }],
     ['UnknownProtectingField', { route: { piplineRef: { name: 'auth' } } }],
+    ['UnknownProtectingField', { route: { pipeline: 'auth' } }],
     ['InvalidField', { timeout: 'soon' }],
     ['InvalidSource', { source: { inline: 'export default (' } }],
     ['ValueNotFound', { source: { configMapRef: { name: 'none', key: 'a' } } }],

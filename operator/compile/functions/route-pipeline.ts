@@ -65,7 +65,26 @@ function pipelineBefore(read: Reader, name: string, { origin }: Source): Before 
       `${title} has errors, so the route answers 503; correct them`,
     );
   }
+  const end = earlyEnd(made.unit.content.flow);
+  if (end !== null) {
+    const message = `in ${title}, requests that every filter accepts end at \`flow[${end}]\`, but the function is called after the last node; the route answers 503 until accepted requests lead there and refused ones to END`;
+    return diagnostic('PipelineInvalid', origin, referencePath, message);
+  }
   return { content: made.unit.content, source: { origin: { ...origin, kind: 'Pipeline', name }, inputs: made.inputs } };
+}
+
+/**
+ * The node at which a request ends if all results are empty; null if it gets past the last one. In the common form
+ * `check (invalid: deny), END, deny`, only refused requests would reach the function.
+ */
+function earlyEnd(flow: PipelineContent['flow']): number | null {
+  let wanted = '';
+  for (const [index, { filter, alias, jumpIf }] of flow.entries()) {
+    if (wanted !== '' && wanted !== (alias || filter)) continue;
+    wanted = jumpIf[''] ?? '';
+    if (filter === 'END' || wanted === 'END') return index;
+  }
+  return null;
 }
 
 function filtersOf(
