@@ -96,5 +96,7 @@ function redactFilters(value: unknown): unknown {
   const schema = typeof members['kind'] === 'string' ? filterSchemas.get(members['kind']) : undefined;
   if (schema === undefined) return members;
   const shown = redact(schema.spec, members) as Record<string, unknown>;
-  return typeof shown['spec'] === 'object' ? { ...shown, spec: redact(schema.spec, shown['spec']) } : shown;
+  return typeof shown['spec'] === 'object'
+    ? { ...shown, spec: redact((schema.expandsTo ?? schema).spec, shown['spec']) }
+    : shown;
 }

@@ -3,6 +3,7 @@ import { type UnitContent, type UnitKind, unitKinds, unitReferences } from '#pro
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { functionLabel, readyLabel, revisionName } from '#operator/resources/function-revision.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { base64 } from '#test/support/tls-manifests.ts';
@@ -242,6 +243,13 @@ describe('the route of a function', () => {
     const { codes, paths } = compiled([fn('a', spec), rawObject('Pipeline', 'broken', { filters: [] })]);
     expect(codes('a')).toEqual([code]);
     expect(paths('a')).toMatchObject([{ pathPrefix: '/fn/default/a', pipeline: null }, { pipeline: null }]);
+  });
+
+  it('hides the URLs that get results from debug pages', () => {
+    const object = fn('a', { async: { enabled: true, onFailure: { url: 'https://hooks.test/canary' } } });
+    const units = [...compiled([object]).units.values()].map(({ unit }) => unit);
+    expect(JSON.stringify(units)).toContain('canary');
+    expect(JSON.stringify([redactedObject(object), units.map((unit) => redactedUnit(unit))])).not.toContain('canary');
   });
 
   it('lets DELETE through for asynchronous calls, and leaves other DELETE requests to the filter', () => {

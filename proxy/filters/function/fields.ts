@@ -42,7 +42,9 @@ export const functionRetrySchema = z
   .meta({ description: 'Repeats failed calls of any method, unless the request body is longer than 64 KiB.' });
 
 function destination(description: string) {
-  return z.strictObject({ url: serverUrl('URL that gets a POST with the result.') }).meta({ description });
+  // Webhook URLs often contain a token.
+  const url = serverUrl('URL that gets a POST with the result.').meta({ secret: true });
+  return z.strictObject({ url }).meta({ description });
 }
 
 export const asyncSchema = z
