@@ -23,7 +23,7 @@ import { startOrigin, type Origin } from './origin.ts';
 import type { Peer } from './peers/peer.ts';
 import { measureRest } from './rest.ts';
 import { rows, type Row } from './rows.ts';
-import { renderTable, verdictLines } from './table.ts';
+import { renderSections, verdictLines } from './table.ts';
 import { versionsOf } from './versions.ts';
 
 const { values, positionals } = parseArgs({
@@ -84,9 +84,11 @@ async function main(): Promise<number> {
         : [];
     const verdicts = judge(measured, { loose: short });
     const versions = versionsOf([...new Set(results.flatMap((result) => [...result.rounds.keys()]))]);
-    const text = renderTable({ ...measured, memory, verdicts, rounds, seconds, versions });
-    console.log(`\n${text}\n\n${verdictLines(verdicts, { loose: short })}`);
-    if (values.write) keepFigures('bench', text);
+    for (const [section, text] of renderSections({ ...measured, memory, verdicts, rounds, seconds, versions })) {
+      console.log(`\n${text}`);
+      if (values.write) keepFigures(section, text);
+    }
+    console.log(`\n${verdictLines(verdicts, { loose: short })}`);
     const faults = results.flatMap((result) => result.faults);
     for (const fault of faults) console.log(`FAULT ${fault}`);
     return values.check && (!functionsPass || faults.length > 0 || verdicts.some(({ passed }) => !passed)) ? 1 : 0;

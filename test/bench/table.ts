@@ -17,6 +17,23 @@ export interface TableInput extends Measured {
   readonly versions: readonly string[];
 }
 
+const filterRows: ReadonlySet<string> = new Set(['file', 'gzip', 'cache-1k', 'cache-64k', 'kafka', 'filters']);
+
+/** Tables by the README's section, so that filters can be measured again alone. Sections without figures are left out. */
+export function renderSections(input: TableInput): [section: string, text: string][] {
+  const rowsOf = (isFilter: boolean) => ({
+    results: input.results.filter(({ row }) => filterRows.has(row.name) === isFilter),
+    verdicts: input.verdicts.filter(({ row }) => filterRows.has(row) === isFilter),
+  });
+  const sections: [string, TableInput][] = [
+    ['bench', { ...input, ...rowsOf(false), filters: [] }],
+    ['filters', { ...input, ...rowsOf(true), memory: [], idle: [], rest: null, lookups: [] }],
+  ];
+  return sections
+    .filter(([, { results, memory, verdicts }]) => results.length + memory.length + verdicts.length > 0)
+    .map(([section, part]) => [section, renderTable(part)]);
+}
+
 export function renderTable(input: TableInput): string {
   const { results, memory, idle, rest, lookups, filters, verdicts, rounds, seconds, versions } = input;
   const parts = [
