@@ -34,7 +34,7 @@ export function renderSections(input: TableInput): [section: string, text: strin
     .map(([section, part]) => [section, renderTable(part)]);
 }
 
-export function renderTable(input: TableInput): string {
+function renderTable(input: TableInput): string {
   const { results, memory, idle, rest, lookups, filters, verdicts, rounds, seconds, versions } = input;
   const parts = [
     `${measuredOn()}; ${versions.join(', ')}.\n` +
