@@ -39,8 +39,8 @@ describe('functions', () => {
     });
   });
 
-  it('get no Pods beside the keys of the gateway, and only run in watched namespaces', async () => {
-    const beside = { functions: { namespaces: ['gateway'], runtimes: ['container'] } };
+  it('never run beside the keys of the gateway, and only run in watched namespaces', async () => {
+    const beside = { functions: { namespaces: ['gateway'] } };
     await expect(render(beside)).rejects.toThrow('use another namespace');
     const unwatched = { functions: { namespaces: ['a'] }, watchNamespaces: ['b'] };
     await expect(render(unwatched)).rejects.toThrow('add it to watchNamespaces');

@@ -11,13 +11,12 @@
 {{- end -}}
 
 {{- define "easegress.checks.functions" -}}
-{{- $pods := or (include "easegress.functionRuntime" (list . "container")) (include "easegress.functionRuntime" (list . "knative")) -}}
 {{- range (.Values.functions).namespaces -}}
 {{- if and $.Values.watchNamespaces (not (has . $.Values.watchNamespaces)) -}}
 {{- include "easegress.refuse" (printf "functions.namespaces has %s, which the operator does not watch; add it to watchNamespaces" .) -}}
 {{- end -}}
-{{- if and $pods (eq . (include "easegress.namespace" $)) -}}
-{{- include "easegress.refuse" (printf "functions.namespaces has %s, the namespace of the release, where the Pods of functions could mount the gateway's keys; use another namespace for functions" .) -}}
+{{- if eq . (include "easegress.namespace" $) -}}
+{{- include "easegress.refuse" (printf "functions.namespaces has %s, the namespace of the release, where functions could read the gateway's keys; use another namespace for functions" .) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
