@@ -22,8 +22,8 @@ const seen = [
   .map((file) => readFileSync(file, 'utf8'))
   .join('\n');
 
-/** A proxy's verdicts, tested there. */
-const ofProxy = ['UnsupportedByProxy', 'PortInUse', 'PortNotPermitted', 'BuildFailed'];
+/** Verdicts of proxies and runners, tested there. */
+const ofProxy = ['UnsupportedByProxy', 'PortInUse', 'PortNotPermitted', 'BuildFailed', 'FunctionLoadFailed'];
 
 describe('diagnostic codes', () => {
   it.each(Object.keys(diagnosticCodes).filter((code) => !ofProxy.includes(code)))('%s appears in a test', (code) => {

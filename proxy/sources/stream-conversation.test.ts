@@ -237,15 +237,15 @@ describe('an operator that has seen less than the proxy has', () => {
 
   it('is left for another, also before anything of it is taken', async () => {
     const { conversation, next } = await upToDate();
-    expect([next('99'), next('100'), next('101')]).toEqual([['fail it '], ['welcomed'], ['welcomed']]);
+    expect([next('99'), next('100'), next('101')]).toEqual([['fail its'], ['welcomed'], ['welcomed']]);
     expect(conversation.older).toEqual({ refused: 1, accepted: 0 });
   });
 
   it('is taken when for a minute there is none else', async () => {
     const { clock, conversation, next } = await upToDate();
-    expect(next('99')).toEqual(['fail it ']);
+    expect(next('99')).toEqual(['fail its']);
     clock.ms = 59_999;
-    expect(next('99')).toEqual(['fail it ']);
+    expect(next('99')).toEqual(['fail its']);
     clock.ms = 60_000;
     expect([next('99'), next('99')]).toEqual([['welcomed'], ['welcomed']]);
     expect(conversation.older).toEqual({ refused: 2, accepted: 1 });
@@ -257,14 +257,14 @@ describe('an operator that has seen less than the proxy has', () => {
     clock.ms = 50_000;
     expect(next('100')).toEqual(['welcomed']);
     clock.ms = 70_000;
-    expect(next('99')).toEqual(['fail it ']);
+    expect(next('99')).toEqual(['fail its']);
   });
 
   it('is noticed by live units too: addresses do not go back either', async () => {
     const { conversation, next } = await upToDate();
     const asOf = { cluster, versions: { EndpointSlice: '200', Ingress: '150' } };
     conversation.receive({ type: 'live', seq: 1, upserts: [live], removes: [], asOf });
-    expect(next('149')).toEqual(['fail it ']);
+    expect(next('149')).toEqual(['fail its']);
   });
 
   it('is as good as any once the one we are connected to went back: the cluster was restored from a backup', async () => {
@@ -273,6 +273,6 @@ describe('an operator that has seen less than the proxy has', () => {
       const asOf = { cluster, versions: { Ingress: version } };
       conversation.receive({ type: 'live', seq, upserts: [live], removes: [], asOf });
     }
-    expect([next('40'), next('41')]).toEqual([['fail it '], ['welcomed']]);
+    expect([next('40'), next('41')]).toEqual([['fail its'], ['welcomed']]);
   });
 });

@@ -82,8 +82,8 @@ export function exchangeContract(adapter: ContractAdapter): void {
         await parked(20);
         expect([client.status, client.ending]).toEqual([0, 'open']);
         seen.exchange.respond(ok(), new BufferBody(bytes('late')));
-        expect(() => seen.exchange.respond(ok(), null)).toThrow(/answered/);
-        expect(() => seen.exchange.abort(new ProxyError('Internal', ''))).toThrow(/answered/);
+        expect(() => seen.exchange.respond(ok(), null)).toThrow(/already has a response/);
+        expect(() => seen.exchange.abort(new ProxyError('Internal', ''))).toThrow(/already has a response/);
         await client.until(() => client.ending === 'clean');
         expect(client.text).toBe('late');
       });
