@@ -98,12 +98,15 @@ describe('conditions on an API server', () => {
     await using gateway = await Gateway.create();
     const { namespace } = gateway;
     const operator = await serving(gateway);
+    const writes = async () => (await operatorWrites(namespace)).filter(({ objectRef }) => objectRef.name === 'web');
+    // A proxy that starts slowly causes a write of NoProxy first.
+    await until('nothing is left to write', () => quiet(operator));
+    const before = (await writes()).length;
     const rules = [{ paths: [{ pathPrefix: '/', backend: 'hello' }] }];
     await namespace.put('HTTPServer', 'web', { className: 'other', port: gateway.port, rules });
     await until('they are gone', async () => (await programmed(namespace, 'HTTPServer', 'web')) === 'nothing');
     await until('nothing is left to write', () => quiet(operator));
-    const writes = (await operatorWrites(namespace)).filter(({ objectRef }) => objectRef.name === 'web');
-    expect(writes).toHaveLength(2);
+    expect(await writes()).toHaveLength(before + 1);
     // Nothing leads to it now, but of one generation only a rejection makes that false.
     expect(await programmed(namespace, 'Pipeline', 'hello')).toBe('True, 1');
   });

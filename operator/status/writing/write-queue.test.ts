@@ -213,6 +213,16 @@ describe('a queue of writes', () => {
     expect(world.queue.size).toBe(0);
   });
 
+  it('does not take an object that is deleted and created again for one without a status', async () => {
+    const world = new World();
+    for (let round = 0; round < 4; round++) {
+      await world.mark('Filter/a/0');
+      await world.pass(60_000);
+      await world.answer(new ApiError(404, {}));
+    }
+    expect([world.told, world.queue.counts.missing]).toEqual([[], 0]);
+  });
+
   it('says once that a kind has no status to write, and asks for it now and then', async () => {
     const world = new World();
     await world.mark(...Array.from({ length: 100 }, (_, i) => `Filter/a/${i}`));

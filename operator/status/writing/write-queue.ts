@@ -50,6 +50,8 @@ interface Entry {
   /** Marked while it was running. */
   again: boolean;
   failures: number;
+  /** 404 responses since it was last marked. An object that is deleted and created again gets one each time. */
+  missed: number;
   cancel: (() => void) | null;
 }
 
@@ -96,6 +98,7 @@ export class WriteQueue implements Disposable {
   mark(key: string): void {
     if (this.ended) return;
     const entry = this.entries.get(key);
+    if (entry !== undefined) entry.missed = 0;
     if (entry?.state === 'running') entry.again = true;
     // A key in backoff stays there, because the change is unrelated to its failure.
     else if (entry === undefined || entry.failures === 0) this.makeDue(key);
@@ -156,7 +159,7 @@ export class WriteQueue implements Disposable {
   }
 
   private makeDue(key: string): void {
-    const entry = this.entries.get(key) ?? { state: 'due', again: false, failures: 0, cancel: null };
+    const entry = this.entries.get(key) ?? { state: 'due', again: false, failures: 0, missed: 0, cancel: null };
     entry.cancel?.();
     entry.cancel = null;
     entry.state = 'due';
@@ -200,6 +203,7 @@ export class WriteQueue implements Disposable {
       this.outages = 0;
       this.holds.end(key);
       entry.failures = 0;
+      entry.missed = 0;
       // After a write, check the key again only if it changed meanwhile.
       if (entry.again && this.entries.get(key) === entry) {
         entry.again = false;
@@ -225,7 +229,7 @@ export class WriteQueue implements Disposable {
     if (status === 404) {
       // The object is gone. Once the watch reports that, there is nothing to write.
       entry.failures++;
-      if (entry.failures < mostMissed) return this.wait(key, entry, backOffMs(entry.failures + 4, random));
+      if (++entry.missed < mostMissed) return this.wait(key, entry, backOffMs(entry.failures + 4, random));
       this.counts.missing++;
       return this.hold(key, entry, error);
     }
