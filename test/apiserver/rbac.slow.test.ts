@@ -137,8 +137,9 @@ const aboutProxies = ({ scope, resources: [resource = ''], feature }: AccessRule
   ['tokenreviews', 'ingresses/status'].includes(resource) ||
   (scope === 'own' && ['events', 'pods'].includes(resource) && feature === undefined);
 
-const isOptional = ({ scope, resources }: AccessRule): boolean =>
-  scope !== 'own' && clusterKinds.some(({ plural, optional }) => optional !== undefined && resources.includes(plural));
+const isOptional = ({ scope, group, resources }: AccessRule): boolean =>
+  scope !== 'own' &&
+  clusterKinds.some((kind) => kind.optional !== undefined && kind.group === group && resources.includes(kind.plural));
 
 /** It is sent something that it never acknowledges. */
 async function hang({ child }: Member, { watched }: World): Promise<void> {
