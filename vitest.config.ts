@@ -58,6 +58,15 @@ export default defineConfig({
       },
       {
         test: {
+          name: 'observability',
+          ...shared,
+          include: ['test/observability/**/*.test.ts'],
+          ...longPatience,
+          maxWorkers: 2,
+        },
+      },
+      {
+        test: {
           name: 'chart',
           ...shared,
           include: ['test/chart/**/*.test.ts'],
