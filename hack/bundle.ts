@@ -10,6 +10,7 @@
 import { chmodSync, copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build, type BuildOptions, type Metafile } from 'esbuild';
+import { buildPage } from '#operator/console/page-build.ts';
 import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
 
 const root = path.join(import.meta.dirname, '..');
@@ -48,9 +49,7 @@ const options = {
 
 async function writeBundle(dist: string): Promise<void> {
   rmSync(dist, { recursive: true, force: true });
-  const define = { bundledFunctionWorker: JSON.stringify(await functionWorker()) };
-  const { metafile } = await build({ ...options, define, outdir: dist });
-  const places = placesOf(metafile);
+  const places = await bundle({ outdir: dist });
   writeFileSync(path.join(dist, 'packages.json'), `${JSON.stringify(places, null, 2)}\n`);
   writeFileSync(path.join(dist, 'LICENSES.txt'), places.map(licenseOf).join('\n'));
   writeFileSync(path.join(dist, 'easegress.js'), launcher);
@@ -58,6 +57,17 @@ async function writeBundle(dist: string): Promise<void> {
   // What people import who write filters: `easegress/filter`. The file with its types only declares.
   writeFileSync(path.join(dist, 'filter.js'), filterModuleText);
   copyFileSync(path.join(root, 'proxy/filters/custom/public-types.ts'), path.join(dist, 'filter.d.ts'));
+}
+
+/** Returns the places of the packages that the program and the console's page hold. */
+async function bundle(output: Pick<BuildOptions, 'outdir' | 'write'>): Promise<string[]> {
+  const page = await buildPage();
+  const define = {
+    bundledFunctionWorker: JSON.stringify(await functionWorker()),
+    bundledConsolePage: JSON.stringify(JSON.stringify(page.texts)),
+  };
+  const { metafile } = await build({ ...options, ...output, define });
+  return placesOf([metafile, page.metafile]);
 }
 
 /** The workers of inline functions cannot read files, so the bundle holds their code as a text (proxy/runner/program.ts). */
@@ -77,16 +87,17 @@ async function functionWorker(): Promise<string> {
 }
 
 /** Where the lockfile has the packages whose code reaches users: `node_modules/zod`. */
-export async function bundledPlaces(): Promise<string[]> {
-  const { metafile } = await build({ ...options, outdir: 'dist', write: false });
-  return placesOf(metafile);
+export function bundledPlaces(): Promise<string[]> {
+  return bundle({ outdir: 'dist', write: false });
 }
 
 /** A module of which nothing is used leaves nothing in the bundle. */
-function placesOf({ outputs }: Metafile): string[] {
-  const files = Object.values(outputs).flatMap(({ inputs }) =>
-    Object.entries(inputs).flatMap(([file, { bytesInOutput }]) => (bytesInOutput > 0 ? [file] : [])),
-  );
+function placesOf(metafiles: readonly Metafile[]): string[] {
+  const files = metafiles
+    .flatMap(({ outputs }) => Object.values(outputs))
+    .flatMap(({ inputs }) =>
+      Object.entries(inputs).flatMap(([file, { bytesInOutput }]) => (bytesInOutput > 0 ? [file] : [])),
+    );
   // A tree may have its packages elsewhere, by a link.
   const places = files.map((file) => {
     const place = file.slice(Math.max(0, file.indexOf('node_modules/')));

@@ -10,6 +10,8 @@ const root = path.join(import.meta.dirname, '..');
 const steps: readonly (readonly [name: string, command: string, ...args: string[]])[] = [
   // Incremental, so that the next run only checks what has changed.
   ['types', 'tsc', '-p', '.', '--incremental', '--tsBuildInfoFile', 'node_modules/.cache/tsc'],
+  // The console's page runs in a browser, so it has other globals.
+  ['page types', 'tsc', '-p', 'operator/console/page'],
   ['lint', 'oxlint', '--type-aware', '--deny-warnings'],
   ['format', 'oxfmt', '--check', '.'],
   ['dead code', 'knip', '--no-progress'],
@@ -19,13 +21,13 @@ const steps: readonly (readonly [name: string, command: string, ...args: string[
 
 const started = performance.now();
 const results = await Promise.all(steps.map(runStep));
-const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts'], {
+const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts', '*.tsx'], {
   cwd: root,
   encoding: 'utf8',
 })
   .split('\n')
   // A file that was just removed is still in the index.
-  .filter((file) => existsSync(path.join(root, file)) && file.endsWith('.ts'))
+  .filter((file) => existsSync(path.join(root, file)) && file !== '')
   .filter((file) => !file.startsWith('hack/guards/fixtures/'));
 const crossings = checkTree(root, files);
 results.push({ name: 'boundaries', code: crossings.length === 0 ? 0 : 1, output: crossings.join('\n'), seconds: 0 });
