@@ -7,6 +7,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { trimAfter } from '#proxy/process/trim.ts';
 import { createCompiler, type Compiler, type CompilerOptions } from '#operator/compile/compile.ts';
 import { startLoop, type Loop } from '#operator/loop/loop.ts';
+import { FleetQuestions, type AskFleet } from '#operator/publish/ask-fleet.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
 import { Purges } from '#operator/purge/purges.ts';
 import { ChildRunner, type ChildRunnerOptions } from '#operator/runner/child.ts';
@@ -21,6 +22,9 @@ import { functionsOfFolder, gatewayOf, type StartFunctions } from './open-functi
 
 export interface Control extends AsyncDisposable {
   readonly sessions: Sessions;
+  /** Asks all proxies, including those of other replicas. */
+  readonly askFleet: AskFleet;
+  readonly questions: FleetQuestions;
   readonly store: Store;
   readonly compiler: Compiler;
   readonly statuses: StatusTable;
@@ -80,6 +84,7 @@ export async function startControl({
   );
   run.use(functions);
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
+  const questions = new FleetQuestions(sessions, systemClock);
   const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
   const childKit = { ...runner, sessions, store, log, release: compiling?.functions?.release };
   const child = writing === undefined ? run.use(new ChildRunner(childKit)) : null;
@@ -104,6 +109,8 @@ export async function startControl({
   const parts = run.move();
   return {
     sessions,
+    askFleet: questions.askFleet,
+    questions,
     store,
     compiler,
     statuses,

@@ -1,0 +1,158 @@
+// Asks every proxy of the fleet a question, and says who did not answer. Nothing is collected while nobody asks. Callers
+// with the same question and input share one result for a second, so only questions without side effects belong here.
+//
+//   askFleet ─┬─▶ proxies of this replica
+//             └─▶ other replicas (operator/peers/question-client.ts) ─▶ their proxies
+
+import type { z } from 'zod';
+import { mostQuestions, protocolVersion } from '#proxy/contract/messages.ts';
+import type { Clock } from '#proxy/process/clock.ts';
+import type { Session } from './session.ts';
+import type { Sessions } from './sessions.ts';
+
+export interface FleetProxy {
+  /** The name that the proxy gives itself; in a cluster, that of its Pod. */
+  readonly proxy: string;
+  /** Unique in the fleet. Changes when the proxy reconnects. */
+  readonly session: string;
+  /** Address of the operator replica that it is connected to; '' = this one. */
+  readonly replica: string;
+  readonly build: string;
+  /** Version of the push protocol, such as `1.14`. */
+  readonly protocol: string;
+}
+
+export interface FleetAnswer<T = unknown> extends FleetProxy {
+  readonly value: T;
+}
+
+export interface MissingAnswer {
+  /** For people: `proxy NAME` or `the operator replica at ADDRESS`. */
+  readonly who: string;
+  readonly reason: string;
+  /** Null = a replica did not answer, so its proxies are unknown. */
+  readonly proxy: FleetProxy | null;
+}
+
+export interface FleetAnswers<T = unknown> {
+  readonly answers: readonly FleetAnswer<T>[];
+  readonly missing: readonly MissingAnswer[];
+}
+
+/** Never rejects. Callers that share a result get the same object and must not change it. Values are unvalidated JSON. */
+export type AskFleet = (question: string, input: unknown) => Promise<FleetAnswers>;
+
+/** How long a proxy may take. */
+export const fleetAnswerMs = 2_000;
+const shareMs = 1_000;
+/** Different questions that are running or shared. */
+const maxShared = 1_024;
+/** Leaves room for purges, which a proxy counts against the same limit. */
+const maxPerProxy = mostQuestions - 4;
+
+interface Lane {
+  running: number;
+  readonly waiting: Set<() => void>;
+}
+
+export class FleetQuestions {
+  readonly counts = { asked: 0, shared: 0, refused: 0, incomplete: 0 };
+  /** Asks the proxies of the other replicas; null = there are none. */
+  others: AskFleet | null = null;
+  private readonly sessions: Pick<Sessions, 'opened'>;
+  private readonly clock: Clock;
+  private readonly shared = new Map<string, Promise<FleetAnswers>>();
+  private readonly lanes = new WeakMap<Session, Lane>();
+
+  constructor(sessions: Pick<Sessions, 'opened'>, clock: Clock) {
+    this.sessions = sessions;
+    this.clock = clock;
+  }
+
+  readonly askFleet: AskFleet = (question, input) => {
+    const key = JSON.stringify([question, input]);
+    const known = this.shared.get(key);
+    if (known !== undefined) {
+      this.counts.shared++;
+      return known;
+    }
+    if (this.shared.size >= maxShared) {
+      this.counts.refused++;
+      const reason = `the operator is working on ${maxShared} other questions; try again`;
+      return Promise.resolve({ answers: [], missing: [{ who: 'the fleet', reason, proxy: null }] });
+    }
+    const result = this.askAll(question, input);
+    this.shared.set(key, result);
+    void result.then(() => this.clock.timer(shareMs, () => this.shared.delete(key)));
+    return result;
+  };
+
+  /** Asks only the proxies of this replica, and shares nothing. */
+  readonly askOwn: AskFleet = async (question, input) =>
+    joinAnswers(await Promise.all(this.sessions.opened().map((session) => this.askOne(session, question, input))));
+
+  private async askAll(question: string, input: unknown): Promise<FleetAnswers> {
+    this.counts.asked++;
+    const asks = this.others === null ? [this.askOwn] : [this.askOwn, this.others];
+    const result = joinAnswers(await Promise.all(asks.map((ask) => ask(question, input))));
+    if (result.missing.length > 0) this.counts.incomplete++;
+    return result;
+  }
+
+  private async askOne(session: Session, question: string, input: unknown): Promise<FleetAnswers> {
+    const { id, identity, build, minor } = session;
+    const protocol = `${protocolVersion.major}.${minor}`;
+    const proxy = { proxy: session.proxy || identity.name, session: id, replica: '', build, protocol };
+    const lane = this.lanes.get(session) ?? { running: 0, waiting: new Set() };
+    this.lanes.set(session, lane);
+    const deadline = this.clock.now() + fleetAnswerMs;
+    if (!(await this.enter(lane))) return failedAt(proxy, 'the proxy is busy with other questions');
+    try {
+      const value = await session.questions.ask(question, input, Math.max(1, Math.ceil(deadline - this.clock.now())));
+      return { answers: [{ ...proxy, value }], missing: [] };
+    } catch (error) {
+      return failedAt(proxy, error instanceof Error ? error.message : String(error));
+    } finally {
+      // The place goes straight to the next in line.
+      const [next] = lane.waiting;
+      if (next === undefined) lane.running--;
+      else next();
+    }
+  }
+
+  /** Resolves with false if the proxy has no room within the time limit. */
+  private enter(lane: Lane): Promise<boolean> {
+    if (lane.running < maxPerProxy) {
+      lane.running++;
+      return Promise.resolve(true);
+    }
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const settle = (entered: boolean): void => {
+      cancel();
+      lane.waiting.delete(admit);
+      resolve(entered);
+    };
+    const admit = (): void => settle(true);
+    const cancel = this.clock.timer(fleetAnswerMs, () => settle(false));
+    lane.waiting.add(admit);
+    return promise;
+  }
+}
+
+/** Validates the values. A proxy whose answer does not fit the schema counts as missing. */
+export function readAnswers<T>({ answers, missing }: FleetAnswers, schema: z.ZodType<T>): FleetAnswers<T> {
+  const read = answers.map(({ value, ...proxy }): FleetAnswers<T> => {
+    const parsed = schema.safeParse(value);
+    if (parsed.success) return { answers: [{ ...proxy, value: parsed.data }], missing: [] };
+    return failedAt(proxy, 'its answer cannot be read; run the same version as the operator');
+  });
+  return joinAnswers([...read, { answers: [], missing }]);
+}
+
+export function joinAnswers<T>(parts: readonly FleetAnswers<T>[]): FleetAnswers<T> {
+  return { answers: parts.flatMap(({ answers }) => answers), missing: parts.flatMap(({ missing }) => missing) };
+}
+
+export function failedAt(proxy: FleetProxy, reason: string): FleetAnswers<never> {
+  return { answers: [], missing: [{ who: `proxy ${proxy.proxy}`, reason: reason.slice(0, 500), proxy }] };
+}
