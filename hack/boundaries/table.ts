@@ -375,6 +375,8 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
+  // The server of the web console. It reads what the other parts know, and changes nothing.
+  'operator/console': { rooms: ['operator', 'proxy/process', ...contract], packages: ['zod', 'lru-cache'] },
   // The runner of inline functions as a child process.
   'operator/runner': {
     rooms: [

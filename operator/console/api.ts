@@ -1,0 +1,347 @@
+// The HTTP API of the console: types only, so that the page can import them. No request changes the gateway.
+//
+// Every request below /api, except those to /api/session, needs `Authorization: Bearer TOKEN`. There are no cookies,
+// because a browser would send them to every port of the same host, including those of the gateway.
+//
+//   laptop    the link is /#code=CODE ─▶ POST /api/session {code} ─▶ {token}, valid until the process ends
+//   cluster   the person enters a token of the cluster, which the API server checks
+//
+// Times are milliseconds since 1970, durations are milliseconds, and rates are per second. All text can come from
+// clients or tenants, so the page must never treat it as markup.
+
+/** Responses to GET requests, by path. Query parameters are optional unless stated. */
+export interface ConsoleReads {
+  '/api/session': { query: Record<string, never>; response: SessionInfo };
+  '/api/overview': { query: Record<string, never>; response: Overview };
+  /** `focus` is the id of a node; the graph then only has what leads to it and away from it. */
+  '/api/graph': { query: { window?: WindowName; focus?: string; limit?: number }; response: TrafficGraph };
+  /** `id` is the id of a node. */
+  '/api/figures': { query: { id: string }; response: NodeFigures };
+  '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
+  '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
+  '/api/object': { query: ObjectRef; response: ObjectDetail };
+  '/api/failures': { query: Record<string, never>; response: RequestList };
+  /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
+  '/api/sample': { query: { filter?: string }; response: RequestList };
+  '/api/proxies': { query: Record<string, never>; response: ProxyList };
+  '/api/certificates': { query: ListQuery; response: Listing<CertificateRow> };
+}
+
+/** POST requests with a JSON body. They use POST to keep secrets out of URLs. */
+export interface ConsolePosts {
+  '/api/session': { body: { code: string }; response: { token: string } };
+  '/api/explain': { body: ExplainRequest; response: ExplainResult };
+}
+
+/** The body of every response with a status of 400 or above. 401: sign in. 429 and 503: try again in a second. */
+export interface ApiError {
+  /** Whole sentences for the person, with the remedy. */
+  readonly error: string;
+}
+
+// ── session ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface SessionInfo {
+  /** `link`: sign in with a one-time link. `token`: enter a token of the cluster. */
+  readonly signIn: 'link' | 'token';
+  /** Null without a valid token. */
+  readonly user: string | null;
+}
+
+// ── shared parts ────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface ObjectRef {
+  readonly kind: string;
+  /** Empty for cluster-scoped kinds. */
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export interface ListQuery {
+  /** Words that must all occur, in any letter case. */
+  readonly q?: string;
+  readonly offset?: number;
+  /** Default 100, at most 500. */
+  readonly limit?: number;
+}
+
+export interface Listing<Row> {
+  /** All matches that the person may see. */
+  readonly total: number;
+  readonly rows: readonly Row[];
+}
+
+/** `pending`: valid, but not every proxy runs it yet. */
+export type Health = 'ok' | 'pending' | 'warning' | 'error';
+
+export type WindowName = '1m' | '5m' | '15m';
+
+/** Which proxies the figures come from. Missing answers make figures too low, so the page says so. */
+export interface Coverage {
+  readonly answered: number;
+  readonly missing: readonly { readonly proxy: string; readonly reason: string }[];
+}
+
+export interface Traffic {
+  readonly rate: number;
+  readonly errorRate: number;
+  /** Null without requests. */
+  readonly p50: number | null;
+  readonly p99: number | null;
+}
+
+export interface Finding {
+  readonly severity: 'error' | 'warning' | 'info';
+  readonly code: string;
+  readonly title: string;
+  /** The field, such as `spec.rules[0].host`. Empty for the whole object. */
+  readonly path: string;
+  readonly message: string;
+  readonly remedy: string;
+}
+
+// ── overview and traffic ────────────────────────────────────────────────────────────────────────────────────────
+
+export interface Overview {
+  readonly version: string;
+  readonly mode: 'files' | 'cluster';
+  readonly now: number;
+  readonly objects: Readonly<Record<Health, number>>;
+  readonly routes: number;
+  readonly proxies: number;
+  /** Certificates that have expired or expire within 21 days. */
+  readonly expiringCertificates: number;
+  /** Problems of files that did not become objects. */
+  readonly fileFindings: readonly (Finding & { readonly file: string })[];
+}
+
+export type NodeKind = 'listener' | 'route' | 'pipeline' | 'pool' | 'endpoint';
+
+export interface GraphNode {
+  /** Opaque. */
+  readonly id: string;
+  readonly kind: NodeKind;
+  readonly label: string;
+  readonly object: ObjectRef | null;
+  /** Null without requests in the window. */
+  readonly traffic: Traffic | null;
+}
+
+export interface GraphEdge {
+  readonly from: string;
+  readonly to: string;
+  readonly traffic: Traffic | null;
+}
+
+/** The busiest routes (`limit`: default 20, at most 100), filled up with idle ones. */
+export interface TrafficGraph {
+  readonly now: number;
+  readonly window: WindowName;
+  readonly nodes: readonly GraphNode[];
+  readonly edges: readonly GraphEdge[];
+  /** Routes that the person may see and that are not in the graph. */
+  readonly omittedRoutes: number;
+  readonly coverage: Coverage;
+}
+
+export type Percentile = 'p25' | 'p50' | 'p75' | 'p95' | 'p98' | 'p99' | 'p999';
+
+export interface NodeFigures {
+  readonly node: GraphNode;
+  readonly windows: Readonly<Record<WindowName, { readonly rate: number; readonly errorRate: number }>>;
+  /** Null without recent requests. */
+  readonly latency: Readonly<Record<Percentile, number>> | null;
+  /** These are totals since the proxies started. */
+  readonly requests: number;
+  readonly errors: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** Status code → responses. */
+  readonly codes: Readonly<Record<string, number>>;
+  /** Oldest first, at equal intervals. */
+  readonly history: readonly HistoryPoint[];
+  readonly coverage: Coverage;
+}
+
+export interface HistoryPoint {
+  readonly time: number;
+  readonly rate: number;
+  readonly errorRate: number;
+  /** Null without requests. */
+  readonly meanMs: number | null;
+}
+
+export interface RouteRow {
+  /** The id of its node. */
+  readonly id: string;
+  /** Such as `:8080`. */
+  readonly listener: string;
+  /** Empty = any host. */
+  readonly hosts: readonly string[];
+  /** `/exact`, `/prefix*`, `~ regexp` or `*`. */
+  readonly path: string;
+  /** Empty = any method. */
+  readonly methods: readonly string[];
+  /** The name of the pipeline, `redirect to https`, or null if the route answers 503. */
+  readonly backend: string | null;
+  readonly object: ObjectRef | null;
+}
+
+// ── objects ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface ObjectRow extends ObjectRef {
+  readonly health: Health;
+  /** The most important finding or condition. Empty if all is well. */
+  readonly summary: string;
+  readonly findings: number;
+}
+
+/** Errors come first, then warnings. */
+export interface ObjectListing extends Listing<ObjectRow> {
+  /** Kind → number of objects, whatever the query. */
+  readonly kinds: Readonly<Record<string, number>>;
+}
+
+export interface ObjectDetail extends ObjectRef {
+  readonly health: Health;
+  /** Such as `web.yaml:12`. Empty in a cluster. */
+  readonly location: string;
+  readonly conditions: readonly {
+    readonly type: string;
+    readonly status: 'True' | 'False' | 'Unknown';
+    readonly reason: string;
+    readonly message: string;
+  }[];
+  readonly findings: readonly Finding[];
+  /** What proxies know now, such as open circuit breakers and ejected servers. */
+  readonly states: readonly { readonly text: string; readonly degraded: boolean }[];
+  /** YAML, with secrets redacted. */
+  readonly manifest: string;
+  /** Its first 100 routes. */
+  readonly routes: Listing<RouteRow>;
+  /** The first 20 pipelines that were compiled from it. */
+  readonly flows: readonly Flow[];
+  readonly uses: readonly ObjectRef[];
+  readonly usedBy: readonly ObjectRef[];
+}
+
+/** A pipeline as a directed graph. */
+export interface Flow {
+  /** The id of its node in the traffic graph. */
+  readonly id: string;
+  readonly title: string;
+  readonly steps: readonly FlowStep[];
+  /** `label` is the result that causes a jump, and empty for the next step. */
+  readonly links: readonly { readonly from: string; readonly to: string; readonly label: string }[];
+}
+
+export interface FlowStep {
+  /** Unique within its flow. */
+  readonly id: string;
+  readonly type: 'start' | 'filter' | 'parallel' | 'end';
+  readonly label: string;
+  /** The kind of the filter, or empty. */
+  readonly kind: string;
+  readonly pools: readonly { readonly id: string; readonly label: string; readonly servers: readonly string[] }[];
+  /** Over the last minute. */
+  readonly traffic: Traffic | null;
+}
+
+// ── why ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface ExplainRequest {
+  /** With or without a scheme, such as `shop.example/cart?id=1`. */
+  readonly url: string;
+  /** Default GET. */
+  readonly method?: string;
+  readonly headers?: readonly (readonly [name: string, value: string])[];
+  /** The client's address. */
+  readonly ip?: string;
+}
+
+export interface ExplainResult {
+  /** One sentence. */
+  readonly answer: string;
+  /** The status if the gateway answers by itself; null if the pipeline decides. */
+  readonly status: number | null;
+  /** The rule that takes the request and those that do not, in the order in which they are tried. */
+  readonly rules: readonly {
+    readonly label: string;
+    readonly taken: boolean;
+    readonly reason: string;
+    readonly object: ObjectRef | null;
+  }[];
+  /** The way of the request, from the listener to where it ends. */
+  readonly steps: readonly {
+    /** Such as `listener`, `certificate`, `route`, `pipeline`, `pool`. */
+    readonly layer: string;
+    readonly label: string;
+    readonly details: readonly string[];
+    readonly ok: boolean;
+    readonly object: ObjectRef | null;
+  }[];
+  /** Errors and warnings of the objects on the way. */
+  readonly findings: readonly (Finding & { readonly object: ObjectRef })[];
+}
+
+/** Has no body, cookies, query values or headers outside an allow list. */
+export interface RequestRow {
+  readonly id: string;
+  readonly time: number;
+  readonly proxy: string;
+  readonly method: string;
+  readonly host: string;
+  /** The path, and the names of query parameters. */
+  readonly path: string;
+  readonly status: number;
+  readonly durationMs: number;
+  readonly client: string;
+  readonly headers: readonly (readonly [name: string, value: string])[];
+  /** The object whose route took the request. */
+  readonly object: ObjectRef | null;
+  readonly pipeline: string;
+  /** The last server that was tried, or empty. */
+  readonly server: string;
+  readonly traceId: string;
+  /** `layer` is for example `listener`, `router`, `pipeline` or `upstream`. */
+  readonly failure: { readonly layer: string; readonly code: string; readonly detail: string } | null;
+}
+
+/** Newest first, at most 100. 403 if the person may see no live requests at all. */
+export interface RequestList {
+  readonly rows: readonly RequestRow[];
+  /** Matching requests that proxies left out to stay within their limits. */
+  readonly dropped: number;
+  readonly coverage: Coverage;
+}
+
+// ── fleet ───────────────────────────────────────────────────────────────────────────────────────────────────────
+
+export interface ProxyRow {
+  readonly name: string;
+  /** The proxy's release. Empty if unknown. */
+  readonly version: string;
+  /** Version of the push protocol. Empty if unknown. */
+  readonly protocol: string;
+  readonly state: 'current' | 'updating' | 'not responding';
+  /** Units that it could not build, each with the reason. */
+  readonly rejected: readonly { readonly unit: string; readonly message: string }[];
+}
+
+export interface ProxyList {
+  readonly operatorVersion: string;
+  readonly rows: readonly ProxyRow[];
+}
+
+/** Ordered by expiry, soonest first. */
+export interface CertificateRow {
+  readonly id: string;
+  readonly names: readonly string[];
+  readonly issuer: string;
+  /** These three are null if the certificate is missing or unusable. */
+  readonly notBefore: number | null;
+  readonly notAfter: number | null;
+  /** Negative once it has expired. */
+  readonly daysLeft: number | null;
+  readonly objects: readonly ObjectRef[];
+}
