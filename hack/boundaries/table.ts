@@ -132,6 +132,8 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
+  // Sends spans and log records to collectors.
+  'proxy/otlp': { rooms: ['proxy/upstream/outbound.ts', ...contract] },
   // Access log and request metrics.
   'proxy/records': { rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', ...contract] },
   // Data threads, their messages to and from the main thread, and their shared memory.

@@ -31,6 +31,11 @@ export interface RequestRecord {
   realIp: string;
   /** `` = it has none. */
   requestId: string;
+  /** 32 hexadecimal digits, and 16 for the gateway's span of the request. `` if the request is not traced. */
+  traceId: string;
+  spanId: string;
+  /** Its spans are exported, so that the trace can be looked up. */
+  isSampled: boolean;
   /** As they are at the end: filters may have changed them. */
   requestHeaders: HeaderList;
   /** null when no response was sent. */

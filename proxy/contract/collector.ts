@@ -1,0 +1,28 @@
+// A server that takes spans or log records, as units and settings describe it.
+
+import { z } from 'zod';
+
+export const collectorContent = z.strictObject({
+  /** The first three are OTLP. `zipkin` is version 2 of its JSON API, and takes spans only. */
+  protocol: z.enum(['grpc', 'http/protobuf', 'http/json', 'zipkin']),
+  /** With `http` or `https`. Without a path, that of the signal is used, such as `/v1/traces`. */
+  url: z.string(),
+  headers: z.record(z.string(), z.string().meta({ secret: true })),
+  gzip: z.boolean(),
+  /** PEM. Absent = the system's roots. */
+  ca: z.string().optional(),
+  /** A tenant says where it leads, which may not be inside the cluster. */
+  outside: z.literal(true).optional(),
+});
+export type Collector = z.infer<typeof collectorContent>;
+
+/**
+ * The URL of a collector from what people write: a URL, or `host:port`, which `insecure` gives a scheme. Null if it is
+ * neither, or if it has a user name, which would show in logs.
+ */
+export function collectorUrl(endpoint: string, insecure = false): string | null {
+  const text = endpoint.trim();
+  const url = URL.parse(text.includes('://') ? text : `${insecure ? 'http' : 'https'}://${text}`);
+  if (url === null || url.hostname === '' || url.username !== '' || url.password !== '') return null;
+  return url.protocol === 'http:' || url.protocol === 'https:' ? url.href : null;
+}

@@ -1,0 +1,133 @@
+// Sends encoded batches to a collector, by HTTP or as unary gRPC calls (https://opentelemetry.io/docs/specs/otlp/).
+// OpenTelemetry's exporters have transports of their own, but those would bypass the connect policy, and that of gRPC
+// adds 474 KB. Queueing and retries are in export-queue.ts.
+
+import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
+import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
+import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import type { Collector } from '#proxy/contract/collector.ts';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+import { ExportError } from './export-error.ts';
+
+export interface CollectorClient {
+  /** Resolves when the collector has taken the batch. Any error but an ExportError is one of the connection. */
+  send(body: Uint8Array, signal: AbortSignal): Promise<void>;
+  close(): void;
+}
+
+const paths = {
+  traces: { http: '/v1/traces', grpc: '/opentelemetry.proto.collector.trace.v1.TraceService/Export' },
+  logs: { http: '/v1/logs', grpc: '/opentelemetry.proto.collector.logs.v1.LogsService/Export' },
+} as const;
+
+type Signal = keyof typeof paths;
+
+/** It connects with the first batch. Idle connections do not keep the process alive. */
+export function collectorClient(collector: Collector, signal: Signal, outbound: Outbound): CollectorClient {
+  const allowed = collector.outside === true ? outbound.within([]) : outbound;
+  return collector.protocol === 'grpc'
+    ? grpcClient(collector, paths[signal].grpc, allowed)
+    : httpClient(collector, collector.protocol === 'zipkin' ? '/api/v2/spans' : paths[signal].http, allowed);
+}
+
+const compress = promisify(gzip);
+const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
+/** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS. */
+const retryableCodes: ReadonlySet<number> = new Set([1, 4, 10, 11, 14, 15]);
+
+function httpClient(collector: Collector, usualPath: string, outbound: Outbound): CollectorClient {
+  const url = new URL(collector.url);
+  if (url.pathname === '/') url.pathname = usualPath;
+  const isSecure = url.protocol === 'https:';
+  const options = { keepAlive: true, timeout: 30_000, lookup: outbound.lookup, ca: collector.ca };
+  const agent = isSecure ? new HttpsAgent(options) : new HttpAgent(options);
+  const headers = {
+    'user-agent': 'easegress',
+    ...collector.headers,
+    'content-type': collector.protocol === 'http/protobuf' ? 'application/x-protobuf' : 'application/json',
+    ...(collector.gzip ? { 'content-encoding': 'gzip' } : {}),
+  };
+  return {
+    async send(body, signal) {
+      outbound.checkHost(url.hostname);
+      const bytes = collector.gzip ? await compress(body) : body;
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        (isSecure ? requestSecurely : requestPlainly)(url, { method: 'POST', headers, agent, signal })
+          .on('response', resolve)
+          .on('error', reject)
+          .end(bytes);
+      });
+      // The body is not logged: a tenant could otherwise read what any server responds.
+      await new Promise((resolve) => response.on('error', resolve).on('close', resolve).resume());
+      checkStatus(response.statusCode ?? 0, response.headers['retry-after']);
+    },
+    close: () => agent.destroy(),
+  };
+}
+
+function checkStatus(status: number, retryAfter: string | undefined): void {
+  if (status >= 200 && status < 300) return;
+  const wait = retryableStatuses.has(status) ? Math.max(0, Number(retryAfter) * 1000 || 0) : null;
+  throw new ExportError(`the collector responded with status ${status}`, wait);
+}
+
+function grpcClient(collector: Collector, path: string, outbound: Outbound): CollectorClient {
+  const { origin, hostname } = new URL(collector.url);
+  const headers = {
+    'user-agent': 'easegress',
+    ...collector.headers,
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+    te: 'trailers',
+    ...(collector.gzip ? { 'grpc-encoding': 'gzip' } : {}),
+  };
+  let session: ClientHttp2Session | null = null;
+  const close = (): void => {
+    session?.destroy();
+    session = null;
+  };
+  return {
+    async send(body, signal) {
+      outbound.checkHost(hostname);
+      const message = framed(collector.gzip ? await compress(body) : body, collector.gzip);
+      if (session === null || session.closed || session.destroyed) {
+        // The error of a session also reaches its streams.
+        session = connect(origin, { lookup: outbound.lookup, ca: collector.ca }).on('error', () => {});
+        session.unref();
+      }
+      const stream = session.request(headers, { signal });
+      const fields: IncomingHttpHeaders = {};
+      try {
+        await new Promise((resolve, reject) => {
+          const take = (more: IncomingHttpHeaders): void => void Object.assign(fields, more);
+          stream.on('response', take).on('trailers', take).on('error', reject).on('close', resolve);
+          stream.resume().end(message);
+        });
+      } catch (error) {
+        // A connection that has timed out may be dead without our knowing.
+        close();
+        throw error instanceof Error && error.cause instanceof Error ? error.cause : error;
+      }
+      checkCall(fields);
+    },
+    close,
+  };
+}
+
+function framed(message: Uint8Array, isCompressed: boolean): Buffer {
+  const prefix = Buffer.of(isCompressed ? 1 : 0, 0, 0, 0, 0);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
+}
+
+function checkCall(fields: IncomingHttpHeaders): void {
+  if (fields[':status'] === undefined) throw new ExportError('the collector closed the connection', 0);
+  checkStatus(Number(fields[':status']), fields['retry-after']);
+  const code = Number(fields['grpc-status']);
+  if (code === 0) return;
+  if (Number.isNaN(code)) throw new ExportError('the server does not speak gRPC; check the protocol and port', null);
+  throw new ExportError(`the collector responded with gRPC status ${code}`, retryableCodes.has(code) ? 0 : null);
+}

@@ -1,0 +1,134 @@
+// The bounded queue between requests and a collector. Adding never waits. One batch is under way at a time; while the
+// collector is slow or down the queue fills, and further items are dropped and counted.
+//
+//   add ─▶ queue ─(full batch, or batchTimeout)─▶ encode ─▶ send ─┬─▶ sent
+//            └─ full ─▶ dropped                      ▲─ back-off ─┴─▶ dropped after exportTimeout, or if it is refused
+
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import type { CollectorClient } from './collector-client.ts';
+import { ExportError } from './export-error.ts';
+
+export interface BatchLimits {
+  readonly maxQueueSize: number;
+  readonly maxExportBatchSize: number;
+  /** Milliseconds that an item waits for others. */
+  readonly batchTimeout: number;
+  /** Milliseconds for one batch, with its retries. */
+  readonly exportTimeout: number;
+}
+
+export interface ExportParts<T> {
+  readonly client: CollectorClient;
+  readonly limits: BatchLimits;
+  /** It may load its library first. */
+  readonly encode: (batch: T[]) => Uint8Array | Promise<Uint8Array>;
+  /** Numbers of items. */
+  readonly counted: (sent: number, dropped: number) => void;
+  /** Called when exports start to fail, and with null when they work again. */
+  readonly troubled: (error: Error | null) => void;
+}
+
+const firstWaitMs = 250;
+const longestWaitMs = 5000;
+
+export class ExportQueue<T> {
+  private readonly parts: ExportParts<T>;
+  private readonly batchSize: number;
+  private readonly items: T[] = [];
+  /** Ends the wait for a retry. */
+  private readonly closing = new AbortController();
+  /** Ends the export that is under way. */
+  private readonly closed = new AbortController();
+  private timer: NodeJS.Timeout | null = null;
+  private sending: Promise<void> | null = null;
+  private isTroubled = false;
+
+  constructor(parts: ExportParts<T>) {
+    this.parts = parts;
+    this.batchSize = Math.min(parts.limits.maxExportBatchSize, parts.limits.maxQueueSize);
+  }
+
+  /** Lets a caller skip the work for an item that would be dropped. The caller then counts it. */
+  get isFull(): boolean {
+    return this.items.length >= this.parts.limits.maxQueueSize || this.closing.signal.aborted;
+  }
+
+  /** Nothing is queued or under way. */
+  get isIdle(): boolean {
+    return this.items.length === 0 && this.sending === null;
+  }
+
+  add(item: T): void {
+    if (this.isFull) return this.parts.counted(0, 1);
+    this.items.push(item);
+    this.schedule();
+  }
+
+  /** Sends what is queued, without retries and for `withinMs` at most. */
+  async close(withinMs: number): Promise<void> {
+    const deadline = setTimeout(() => this.closed.abort(), withinMs);
+    this.closing.abort();
+    this.schedule();
+    while (this.sending !== null) await this.sending;
+    clearTimeout(deadline);
+    this.parts.client.close();
+  }
+
+  private schedule(): void {
+    if (this.sending !== null || this.items.length === 0) return;
+    if (this.items.length >= this.batchSize || this.closing.signal.aborted) this.start();
+    else this.timer ??= setTimeout(() => this.start(), this.parts.limits.batchTimeout).unref();
+  }
+
+  private start(): void {
+    if (this.timer !== null) clearTimeout(this.timer);
+    this.timer = null;
+    this.sending = this.sendBatch().finally(() => {
+      this.sending = null;
+      this.schedule();
+    });
+  }
+
+  private async sendBatch(): Promise<void> {
+    const { encode, counted } = this.parts;
+    if (this.closed.signal.aborted) return counted(0, this.items.splice(0).length);
+    const batch = this.items.splice(0, this.batchSize);
+    try {
+      // The request that has filled the batch does not wait for its encoding.
+      await nextTurn();
+      await this.deliver(await encode(batch));
+      counted(batch.length, 0);
+      this.report(null);
+    } catch (error) {
+      counted(0, batch.length);
+      this.report(error);
+    }
+  }
+
+  private async deliver(body: Uint8Array): Promise<void> {
+    const { client, limits } = this.parts;
+    const end = performance.now() + limits.exportTimeout;
+    const timeout = AbortSignal.timeout(limits.exportTimeout);
+    const signal = AbortSignal.any([timeout, this.closed.signal]);
+    for (let backOff = firstWaitMs; ; backOff = Math.min(backOff * 2, longestWaitMs)) {
+      try {
+        return await client.send(body, signal);
+      } catch (error) {
+        if (timeout.aborted || this.closed.signal.aborted) throw new ExportError('the collector did not respond', null);
+        const asked = error instanceof ExportError ? error.retryAfter : 0;
+        const wait = Math.max(asked ?? 0, backOff * (0.8 + Math.random() * 0.4));
+        if (asked === null || this.closing.signal.aborted || performance.now() + wait >= end) throw error;
+        // A single failure is usual: the collector may just have closed an idle connection.
+        if (backOff > firstWaitMs) this.report(error);
+        // It only rejects when the queue is closing, and then the last attempt is made at once.
+        await sleep(wait, undefined, { signal: this.closing.signal, ref: false }).catch(() => {});
+      }
+    }
+  }
+
+  private report(error: unknown): void {
+    if (this.isTroubled === (error !== null)) return;
+    this.isTroubled = error !== null;
+    this.parts.troubled(error === null || error instanceof Error ? error : new Error('the export failed'));
+  }
+}
