@@ -323,6 +323,16 @@ export const rooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['zod'],
   },
+  // Explains a request, and collects failures and samples from proxies.
+  'operator/why': {
+    rooms: [
+      'operator/commands',
+      'operator/compile',
+      'operator/publish/ask-fleet.ts',
+      'operator/resources',
+      ...contract,
+    ],
+  },
   'operator/commands': {
     rooms: [
       'operator/nginx',

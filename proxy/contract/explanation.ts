@@ -42,6 +42,30 @@ export interface ExplainedCertificate {
   readonly fits: boolean;
 }
 
+/** A path of a rule, or a whole rule that is for other hosts, and what the router makes of it. */
+export interface ConsideredRoute {
+  readonly rule: string;
+  /** Position of the path in its rule; null = the whole rule. */
+  readonly path: number | null;
+  /** The hosts of a whole rule, or the conditions of a path. */
+  readonly match: string;
+  /**
+   * `shares`: it takes some of these requests. `shadowed`: it matches, but another one wins. `host`, `path`, `method`,
+   * `condition` and `address` say what does not match.
+   */
+  readonly verdict:
+    | 'selected'
+    | 'shares'
+    | 'shadowed'
+    | 'host'
+    | 'path'
+    | 'method'
+    | 'condition'
+    | 'address'
+    | 'unavailable';
+  readonly reason: string;
+}
+
 export interface Explanation {
   /** One sentence. */
   readonly answer: string;
