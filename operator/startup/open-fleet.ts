@@ -2,11 +2,12 @@
 // composition root.
 
 import { systemClock } from '#proxy/process/clock.ts';
+import type { Sample } from '#proxy/process/metrics.ts';
 import { datedReader } from '#operator/loop/dated.ts';
 import { registerFleetMetrics } from '#operator/peers/fleet-metrics.ts';
 import { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import { peerPath } from '#operator/peers/messages.ts';
 import type { Peers } from '#operator/peers/peers.ts';
+import type { StreamDoor } from '#operator/publish/door.ts';
 import { registerPushMetrics } from '#operator/publish/push-metrics.ts';
 import { startPushServer, type PushServer } from '#operator/publish/server.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
@@ -24,6 +25,8 @@ export interface FleetKit extends OperatorKit {
 export interface Fleet {
   /** Null when there is a single replica. */
   readonly peers: Peers | null;
+  /** What the other replicas reach on the push port, by path. */
+  readonly doors: ReadonlyMap<string, StreamDoor>;
   readonly sharing: FleetSharing;
   /** Whether this replica leaves its proxies to the others because its watches have stalled. */
   readonly yields: () => boolean;
@@ -31,27 +34,34 @@ export interface Fleet {
 
 export function joinFleet(settings: OperatorSettings, kit: FleetKit): Fleet {
   const { cluster, replica, control, leadership, metrics, run } = kit;
-  const { sessions, loop } = control;
+  const { sessions, questions, loop } = control;
   if (cluster !== null && replica.elected !== null) {
     const { election } = replica.elected;
     sessions.date(
       datedReader({ versions: () => cluster.versions(), quiet: () => loop.quiet, cluster: () => election.uid }),
     );
   }
-  const peers = openPeers(settings, { ...kit, sessions });
+  const { peers, doors } = openPeers(settings, { ...kit, sessions, questions });
   const sharing = peers?.fleet ?? run.use(new FleetSharing(sessions, systemClock));
   registerFleetMetrics(metrics, sharing, leadership);
+  metrics.counter(
+    {
+      name: 'easegress_operator_fleet_questions_total',
+      help: 'Questions to all proxies: asked, shared with an earlier one, refused, or not answered by all.',
+    },
+    () => Object.entries(questions.counts).map(([event, value]): Sample => [{ event }, value]),
+  );
   if (peers !== null) run.defer(peers.onComplete(() => control.writer?.refresh()));
   // Read the status that the previous leader wrote before writing our own.
   run.defer(leadership.onChange(() => loop.acked(sessions.acks(), 'all')));
   const stalled = (): boolean => (cluster?.stalled() ?? []).length > 0;
-  return { peers, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
+  return { peers, doors, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
 }
 
 /** Resolves when proxies can connect. */
 export async function openPush(
   settings: OperatorSettings,
-  { peers, yields }: Fleet,
+  { doors, yields }: Fleet,
   kit: FleetKit,
 ): Promise<PushServer> {
   const { identity, metrics, log, run } = kit;
@@ -63,7 +73,7 @@ export async function openPush(
       verifier: identity.verifier,
       sessions,
       unready: yields,
-      ...(peers === null ? {} : { doors: new Map([[peerPath, peers.door]]) }),
+      doors,
       log,
     }),
   );

@@ -13,10 +13,16 @@ import { soleLeadership, type Leadership } from '#operator/kubernetes/leadership
 import { readyAddresses } from '#operator/kubernetes/live-replicas.ts';
 import { podHasEnded } from '#operator/kubernetes/pod-end.ts';
 import type { Identity } from './open-identity.ts';
+import { peerPath } from '#operator/peers/messages.ts';
 import { registerPeerMetrics } from '#operator/peers/peer-metrics.ts';
 import { startPeers, type Peers } from '#operator/peers/peers.ts';
+import { QuestionClient } from '#operator/peers/question-client.ts';
+import { questionDoor } from '#operator/peers/question-door.ts';
+import { questionPath } from '#operator/peers/question-messages.ts';
 import { yieldWhenStalled } from '#operator/peers/yielding.ts';
 import { systemClock } from '#proxy/process/clock.ts';
+import type { FleetQuestions } from '#operator/publish/ask-fleet.ts';
+import type { StreamDoor } from '#operator/publish/door.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 
@@ -61,6 +67,7 @@ interface PeersKit extends Kit {
   readonly replica: Replica;
   readonly identity: Identity;
   readonly sessions: Sessions;
+  readonly questions: FleetQuestions;
   readonly metrics: Metrics;
   readonly admin: Admin;
 }
@@ -77,30 +84,40 @@ export function openYielding(
   return () => yielding.yields;
 }
 
-/** Null where there are none. */
-export function openPeers(settings: OperatorSettings, kit: PeersKit): Peers | null {
-  const { client, replica, identity: known, sessions, metrics, admin, log, run } = kit;
+interface OpenPeers {
+  /** Null where there are none. */
+  readonly peers: Peers | null;
+  /** What the other replicas reach on the push port, by path. */
+  readonly doors: ReadonlyMap<string, StreamDoor>;
+}
+
+export function openPeers(settings: OperatorSettings, kit: PeersKit): OpenPeers {
+  const { client, replica, identity: known, sessions, questions, metrics, admin, log, run } = kit;
   const { elected } = replica;
-  if (client === null || elected === null || known.cluster === null) return null;
+  if (client === null || elected === null || known.cluster === null) return { peers: null, doors: new Map() };
   const { podNamespace: namespace, release, peerTokenFile } = settings;
-  const peers = run.use(
-    startPeers({
-      ...elected,
-      build,
-      sessions,
-      verifier: known.cluster.peers,
-      readCa: () => known.authority.certificate,
-      readToken: () => readFile(peerTokenFile, 'utf8'),
-      liveReplicas: () => readyAddresses(client, { namespace, name: `${release}-operator` }),
-      clock: systemClock,
-      random: () => Math.random(),
-      log,
-    }),
-  );
+  const options = {
+    ...elected,
+    build,
+    sessions,
+    verifier: known.cluster.peers,
+    readCa: () => known.authority.certificate,
+    readToken: () => readFile(peerTokenFile, 'utf8'),
+    liveReplicas: () => readyAddresses(client, { namespace, name: `${release}-operator` }),
+    clock: systemClock,
+    random: () => Math.random(),
+    log,
+  };
+  const peers = run.use(startPeers(options));
+  questions.others = run.use(new QuestionClient(options)).ask;
   const { election } = elected;
   const { remote, client: reporter } = peers;
   registerPeerMetrics(metrics, { election, acks: () => sessions.acks(), remote, client: reporter });
   admin.debug('replicas', () => [...remote.rows()]);
   admin.debug('leader', () => ({ leading: election.leading, leader: election.holder }));
-  return peers;
+  const doors = new Map([
+    [peerPath, peers.door],
+    [questionPath, questionDoor({ ...options, askOwn: questions.askOwn })],
+  ]);
+  return { peers, doors };
 }

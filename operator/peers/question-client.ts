@@ -1,0 +1,192 @@
+// Asks the proxies of the other replicas. It connects to a replica at the first question and disconnects when nobody has
+// asked for a while. The protocol is in question-messages.ts.
+
+import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { hostOf, readHolder } from '#operator/kubernetes/holder.ts';
+import { failedAt, fleetAnswerMs, joinAnswers, type AskFleet, type FleetAnswers } from '#operator/publish/ask-fleet.ts';
+import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
+import { operatorName } from '#proxy/contract/messages.ts';
+import type { Clock } from '#proxy/process/clock.ts';
+import { questionPath, toAsker, type ToAsked, type ToAsker } from './question-messages.ts';
+
+export interface QuestionClientOptions {
+  /** This process's identity. All replicas listen on the port that it names. */
+  readonly identity: string;
+  /** Addresses, without a port, of the replicas that are ready now. */
+  readonly liveReplicas: () => Promise<readonly string[]>;
+  /** PEM. */
+  readonly readCa: () => string;
+  readonly readToken: () => Promise<string>;
+  readonly clock: Clock;
+}
+
+/** Milliseconds. */
+const answerMs = fleetAnswerMs + 1_000;
+const idleMs = 30_000;
+const listAgeMs = 5_000;
+const listWaitMs = 500;
+
+export class QuestionClient implements Disposable {
+  private readonly options: QuestionClientOptions;
+  private readonly links = new Map<string, QuestionLink>();
+  /** The last list serves while the API server is unreachable. Null = there has been none. */
+  private replicas: readonly string[] | null = null;
+  private listError = 'the API server did not answer in time';
+  private listedAt = -Infinity;
+  private listing: Promise<void> | null = null;
+  private disposed = false;
+
+  constructor(options: QuestionClientOptions) {
+    this.options = options;
+  }
+
+  readonly ask: AskFleet = async (question, input) => {
+    await this.refreshReplicas();
+    if (this.replicas === null) return unanswered('the other operator replicas', `cannot list them: ${this.listError}`);
+    return joinAnswers(await Promise.all(this.replicas.map((address) => this.askReplica(address, question, input))));
+  };
+
+  [Symbol.dispose](): void {
+    this.disposed = true;
+    for (const link of this.links.values()) link.end('this replica is shutting down');
+  }
+
+  private refreshReplicas(): Promise<void> {
+    const { clock } = this.options;
+    if (this.listing === null && clock.now() - this.listedAt < listAgeMs) return Promise.resolve();
+    this.listing ??= this.list().finally(() => {
+      this.listedAt = clock.now();
+      this.listing = null;
+    });
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const cancel = clock.timer(this.replicas === null ? fleetAnswerMs : listWaitMs, resolve);
+    return Promise.race([this.listing, late]).finally(cancel);
+  }
+
+  private async list(): Promise<void> {
+    const address = readHolder(this.options.identity)?.address ?? '';
+    const own = hostOf(address);
+    const port = address.slice(address.lastIndexOf(':') + 1);
+    try {
+      // Without an address of its own, a replica cannot tell itself from the others.
+      const live = own === '' ? [] : await this.options.liveReplicas();
+      this.replicas = live
+        // A dual-stack Service lists each replica twice.
+        .filter((host) => host !== own && host.includes(':') === own.includes(':'))
+        .map((host) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`));
+    } catch (error) {
+      this.listError = messageOf(error);
+    }
+  }
+
+  private async askReplica(address: string, question: string, input: unknown): Promise<FleetAnswers> {
+    try {
+      const token = this.links.has(address) ? '' : (await this.options.readToken()).trim();
+      if (this.disposed) throw new Error('this replica is shutting down');
+      const ended = (): void => void this.links.delete(address);
+      const link = this.links.get(address) ?? new QuestionLink(this.options, { address, token, ended });
+      this.links.set(address, link);
+      return await link.ask(question, input);
+    } catch (error) {
+      return unanswered(replicaAt(address), messageOf(error));
+    }
+  }
+}
+
+interface LinkTarget {
+  readonly address: string;
+  readonly token: string;
+  readonly ended: () => void;
+}
+
+interface OpenQuestion {
+  readonly parts: FleetAnswers[];
+  /** `error` is '' if all proxies of the replica are in `parts`. */
+  readonly finish: (error: string) => void;
+}
+
+/** One connection. */
+class QuestionLink {
+  private readonly clock: Clock;
+  private readonly target: LinkTarget;
+  private readonly session: ClientHttp2Session;
+  private readonly stream: ClientHttp2Stream;
+  private readonly open = new Map<number, OpenQuestion>();
+  private cancelIdle: (() => void) | null = null;
+  private lastId = 0;
+  private over = false;
+
+  constructor({ readCa, clock }: QuestionClientOptions, target: LinkTarget) {
+    this.clock = clock;
+    this.target = target;
+    const settings = { enablePush: false, initialWindowSize: 1024 * 1024 };
+    this.session = connect(`https://${target.address}`, { ca: readCa(), servername: operatorName, settings });
+    this.session.on('error', (error) => this.end(error.message));
+    const headers = { ':method': 'POST', ':path': questionPath, authorization: `Bearer ${target.token}` };
+    this.stream = this.session.request(headers, { endStream: false });
+    this.stream.on('error', (error: Error) => this.end(messageOf(error.cause ?? error)));
+    for (const event of ['end', 'close']) this.stream.on(event, () => this.end('it closed the connection'));
+    this.stream.on('response', ({ ':status': status }) => {
+      if (status !== 200) this.end(status === 404 ? 'it has an older version; upgrade it' : `it answered ${status}`);
+    });
+    const decoder = new MessageDecoder(toAsker);
+    this.stream.on('data', (chunk: Buffer) => {
+      try {
+        for (const message of decoder.push(chunk)) this.take(message);
+      } catch (error) {
+        if (!(error instanceof FramingError)) throw error;
+        this.end(error.message);
+      }
+    });
+  }
+
+  ask(question: string, input: unknown): Promise<FleetAnswers> {
+    const id = ++this.lastId;
+    const message: ToAsked = { type: 'ask', id, question, input: input ?? null };
+    this.cancelIdle?.();
+    this.cancelIdle = this.clock.timer(idleMs, () => this.end('the connection was idle'));
+    this.stream.write(encodeMessage(message));
+    const { promise, resolve } = Promise.withResolvers<FleetAnswers>();
+    // A replica always answers within the time limit of its proxies. Silence means that the connection is dead.
+    const cancel = this.clock.timer(answerMs, () => this.end(`it did not answer within ${answerMs} ms`));
+    const parts: FleetAnswers[] = [];
+    const finish = (error: string): void => {
+      cancel();
+      this.open.delete(id);
+      if (error !== '') parts.push(unanswered(replicaAt(this.target.address), error));
+      resolve(joinAnswers(parts));
+    };
+    this.open.set(id, { parts, finish });
+    return promise;
+  }
+
+  end(reason: string): void {
+    if (this.over) return;
+    this.over = true;
+    this.cancelIdle?.();
+    this.target.ended();
+    for (const { finish } of this.open.values()) finish(reason);
+    this.session.destroy();
+  }
+
+  private take(message: ToAsker): void {
+    const question = this.open.get(message.id);
+    if (question === undefined) return;
+    if (message.type === 'done') return question.finish(message.error);
+    const { value, error } = message;
+    const proxy = { ...message.proxy, replica: this.target.address };
+    question.parts.push(error === '' ? { answers: [{ ...proxy, value }], missing: [] } : failedAt(proxy, error));
+  }
+}
+
+function unanswered(who: string, reason: string): FleetAnswers {
+  return { answers: [], missing: [{ who, reason, proxy: null }] };
+}
+
+function replicaAt(address: string): string {
+  return `the operator replica at ${address}`;
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

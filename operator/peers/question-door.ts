@@ -1,0 +1,94 @@
+// Where other replicas ask the proxies of this one. A question is never passed on to a third replica.
+
+import type { AskFleet, FleetProxy } from '#operator/publish/ask-fleet.ts';
+import type { StreamDoor, Talk } from '#operator/publish/door.ts';
+import type { Outlet } from '#operator/publish/session.ts';
+import type { IdentityVerifier } from '#operator/publish/verifier.ts';
+import { MessageDecoder } from '#proxy/contract/framing.ts';
+import type { Clock } from '#proxy/process/clock.ts';
+import { maxOpenQuestions, toAsked, type ToAsked, type ToAsker } from './question-messages.ts';
+
+export interface QuestionDoorKit {
+  readonly askOwn: AskFleet;
+  readonly verifier: IdentityVerifier;
+  readonly clock: Clock;
+}
+
+/** A replica that reads nothing for this long is disconnected, so that answers do not pile up. */
+const unreadMs = 5_000;
+
+export function questionDoor(kit: QuestionDoorKit): StreamDoor {
+  return {
+    verifier: kit.verifier,
+    paced: false,
+    open: ({ validForMs }, outlet) => new QuestionTalk(kit, outlet, validForMs),
+  };
+}
+
+class QuestionTalk implements Talk {
+  over = false;
+  private readonly kit: QuestionDoorKit;
+  private readonly outlet: Outlet<ToAsker>;
+  private readonly decoder = new MessageDecoder(toAsked);
+  private readonly cancelExpiry: (() => void) | null;
+  private cancelUnread: (() => void) | null = null;
+  private open = 0;
+
+  constructor(kit: QuestionDoorKit, outlet: Outlet<ToAsker>, validForMs: number | null) {
+    this.kit = kit;
+    this.outlet = outlet;
+    this.cancelExpiry = validForMs === null ? null : kit.clock.timer(validForMs, () => this.end());
+  }
+
+  take(chunk: Buffer): void {
+    for (const message of this.decoder.push(chunk)) void this.answer(message);
+  }
+
+  writable(): void {
+    this.cancelUnread?.();
+    this.cancelUnread = null;
+  }
+
+  closed(): void {
+    this.over = true;
+    this.cancelExpiry?.();
+    this.cancelUnread?.();
+  }
+
+  end(): void {
+    if (this.over) return;
+    this.closed();
+    this.outlet.close();
+  }
+
+  private async answer({ id, question, input }: ToAsked): Promise<void> {
+    if (this.open >= maxOpenQuestions) {
+      return this.send({ type: 'done', id, error: `it is working on ${maxOpenQuestions} other questions` });
+    }
+    this.open++;
+    const { answers, missing } = await this.kit.askOwn(question, input);
+    this.open--;
+    for (const answer of answers) this.sendAnswer(id, answer, { value: answer.value, error: '' });
+    for (const { proxy, reason } of missing) {
+      if (proxy !== null) this.sendAnswer(id, proxy, { value: null, error: reason });
+    }
+    this.send({ type: 'done', id, error: '' });
+  }
+
+  private sendAnswer(id: number, from: FleetProxy, result: { readonly value: unknown; readonly error: string }): void {
+    const [name = '', build = ''] = [from.proxy, from.build].map((text) => text.slice(0, 256));
+    const proxy = { proxy: name, session: from.session, build, protocol: from.protocol };
+    try {
+      this.send({ type: 'answer', id, proxy, ...result });
+    } catch (error) {
+      // A faulty proxy can send an answer that fills a whole message.
+      if (!(error instanceof RangeError)) throw error;
+      this.send({ type: 'answer', id, proxy, value: null, error: 'its answer is too large' });
+    }
+  }
+
+  private send(message: ToAsker): void {
+    if (this.over || this.outlet.send(message)) return;
+    this.cancelUnread ??= this.kit.clock.timer(unreadMs, () => this.end());
+  }
+}
