@@ -32,6 +32,8 @@ export interface DataPlane {
   topic?(topic: TopicName, values: FleetValues): void;
   cacheSegments?(segments: readonly Segment[]): void;
   takeTable?(id: number, table: SharedArrayBuffer | string): void;
+  /** What the thread answers to `ThreadGroup.ask()`, by question. The input is not checked again. */
+  readonly answers?: Readonly<Record<string, (input: never) => unknown>>;
   /** Reopens the access log after rotation. */
   reopenLog(): void;
   /** Keeps accepting for `graceMs`, then resolves once all requests have ended. Aborts those left at the deadline. */
@@ -93,6 +95,10 @@ export function hostDataPlane(
         return;
       case 'states':
         answer({ type: 'states', id: message.id, states: plane.states() });
+        return;
+      case 'ask':
+        // The main thread has validated the input for this question.
+        answer({ type: 'answer', id: message.id, value: plane.answers?.[message.question]?.(message.input as never) });
         return;
       case 'crash':
         throw new Error('the thread was asked to crash');

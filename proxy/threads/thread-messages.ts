@@ -96,6 +96,7 @@ export type ToThread =
   /** Asks for `stats`, after a collection where Node was started with --expose-gc. */
   | { type: 'measure' }
   | { type: 'states'; id: number }
+  | { type: 'ask'; id: number; question: string; input: unknown }
   /** Crashes the thread with an uncaught error, for restart tests. */
   | { type: 'crash' }
   | { type: 'drain'; graceMs: number; deadlineMs: number };
@@ -106,6 +107,7 @@ export type FromThread =
   | { type: 'committed'; id: number }
   | { type: 'drained'; cut: Cut }
   | { type: 'states'; id: number; states: readonly UnitState[] }
+  | { type: 'answer'; id: number; value: unknown }
   | { type: 'openTable'; id: number; request: TableRequest }
   | { type: 'ejected'; upstream: string; ejection: Ejection }
   | { type: 'failures'; failures: readonly ServerFailures[] }

@@ -67,7 +67,7 @@ const maxEndsPerMinute = 3;
 const firstBackOffMs = 100;
 const maxBackOffMs = 5_000;
 const minuteMs = 60_000;
-const statesTimeoutMs = 1_500;
+const gatherTimeoutMs = 1_500;
 
 export class ThreadGroup implements AsyncDisposable {
   /** Threads started again since the start of the process. */
@@ -155,16 +155,15 @@ export class ThreadGroup implements AsyncDisposable {
 
   /** Live states of all serving threads. A thread that is too busy to answer is left out. */
   async states(): Promise<UnitState[]> {
-    const id = ++this.lastId;
-    const serving = this.threads.filter((thread) => thread.serving);
-    const waiting = serving.map((thread) => this.wait(thread, `states ${id}`, null));
-    const cancel = this.options.timer(statesTimeoutMs, () => {
-      for (const thread of serving) thread.waiting.get(`states ${id}`)?.(null);
-    });
-    for (const { port } of serving) port.post({ type: 'states', id });
-    const answers = await Promise.all(waiting);
-    cancel();
+    const answers = await this.gather('states', (id) => ({ type: 'states', id }));
     return answers.flatMap((answer) => (answer?.type === 'states' ? answer.states : []));
+  }
+
+  /** What the `answers` of each serving thread return. A thread that is too busy to answer is left out. */
+  async ask<T>(question: string, input: unknown): Promise<T[]> {
+    const answers = await this.gather('answer', (id) => ({ type: 'ask', id, question, input }));
+    // Threads run the same program, so the caller knows the type.
+    return answers.flatMap((one) => (one?.type === 'answer' && one.value !== undefined ? [one.value as T] : []));
   }
 
   /** Makes the thread fail by an uncaught error. */
@@ -182,6 +181,19 @@ export class ThreadGroup implements AsyncDisposable {
     for (const cancel of this.timers) cancel();
     this.timers.clear();
     await Promise.all(this.threads.map((thread) => thread.port.terminate()));
+  }
+
+  private async gather(type: 'states' | 'answer', question: (id: number) => ToThread): Promise<(FromThread | null)[]> {
+    const id = ++this.lastId;
+    const serving = this.threads.filter((thread) => thread.serving);
+    const waiting = serving.map((thread) => this.wait(thread, `${type} ${id}`, null));
+    const cancel = this.options.timer(gatherTimeoutMs, () => {
+      for (const thread of serving) thread.waiting.get(`${type} ${id}`)?.(null);
+    });
+    for (const { port } of serving) port.post(question(id));
+    const answers = await Promise.all(waiting);
+    cancel();
+    return answers;
   }
 
   private enqueue<T>(task: () => Promise<T>): Promise<T> {
@@ -283,6 +295,7 @@ export class ThreadGroup implements AsyncDisposable {
       case 'prepared':
       case 'committed':
       case 'states':
+      case 'answer':
         thread.waiting.get(`${message.type} ${message.id}`)?.(message);
         return;
       case 'drained':
