@@ -14,6 +14,13 @@ export interface OperatorPlace {
 export interface OperatorFlags {
   /** Absent if there is no operator. */
   readonly place?: OperatorPlace;
+  /** Absent if there is no operator. `release` is the name that Helm knows, and `args` are all of its flags. */
+  readonly deployment?: {
+    readonly namespace: string;
+    readonly name: string;
+    readonly release: string;
+    readonly args: readonly string[];
+  };
   readonly flags: readonly string[];
   /** `` = nothing to say. */
   readonly note: string;
@@ -95,7 +102,10 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
   const { args } = one.spec.template.spec.containers.find((container) => container.name === 'operator') ?? { args: [] };
   const flags = args.filter((arg) => taken.includes(arg.split('=')[0] ?? '')).map((arg) => arg.replaceAll('$$(', '$('));
   const prefix = args.find((arg) => arg.startsWith('--release='))?.slice('--release='.length) ?? 'easegress';
-  return { flags, note: '', place: { release: prefix, podNamespace: one.metadata.namespace } };
+  const { metadata } = one;
+  const instance = metadata.labels['app.kubernetes.io/instance'] ?? prefix;
+  const deployment = { namespace: metadata.namespace, name: metadata.name, release: instance, args };
+  return { flags, note: '', place: { release: prefix, podNamespace: metadata.namespace }, deployment };
 }
 
 function titleOf({ namespace, name, labels }: z.infer<typeof deployments>['items'][number]['metadata']): string {

@@ -1,0 +1,56 @@
+// Reaches a loopback port of the operator in a cluster, by running `kubectl port-forward` with the user's own rights.
+
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import type { Terminal } from './terminal.ts';
+
+export interface ForwardTarget {
+  /** Of the operator's Deployment. */
+  readonly namespace: string;
+  readonly name: string;
+  readonly port: number;
+  /** '' = kubectl's default. */
+  readonly kubeconfig: string;
+  readonly context: string;
+}
+
+export interface Forward extends Disposable {
+  /** On this machine, such as `127.0.0.1:40123`. */
+  readonly address: string;
+}
+
+const startMs = 30_000;
+const maxComplaint = 2_000;
+
+export async function forwardPort(target: ForwardTarget, env: Terminal['env']): Promise<Forward> {
+  const { namespace, name, port, kubeconfig, context } = target;
+  const cluster = Object.entries({ kubeconfig, context }).filter(([, value]) => value !== '');
+  const flags = [...cluster, ['namespace', namespace], ['address', '127.0.0.1']].map((flag) => `--${flag.join('=')}`);
+  const child = spawn('kubectl', ['port-forward', ...flags, `deployment/${name}`, `:${port}`], {
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  const { promise, resolve, reject } = Promise.withResolvers<string>();
+  const fail = (reason: string): void =>
+    reject(new Error(`cannot forward port ${port} of the operator ${namespace}/${name}: ${reason}`));
+  let complaint = '';
+  child.stderr.on('data', (chunk: Buffer) => (complaint = (complaint + chunk.toString()).slice(-maxComplaint)));
+  createInterface({ input: child.stdout }).on('line', (line) => {
+    const address = /^Forwarding from (127\.0\.0\.1:\d+)/.exec(line)?.[1];
+    if (address !== undefined) resolve(address);
+  });
+  child.on('error', (error: NodeJS.ErrnoException) =>
+    fail(error.code === 'ENOENT' ? 'kubectl is not in the PATH; install it' : error.message),
+  );
+  child.on('close', () => fail(complaint.trim() || 'kubectl ended without a message'));
+  const late = setTimeout(fail, startMs, `kubectl did not connect within ${startMs / 1000} s`);
+  const stop = (): void => void child.kill();
+  try {
+    return { address: await promise, [Symbol.dispose]: stop };
+  } catch (error) {
+    stop();
+    throw error;
+  } finally {
+    clearTimeout(late);
+  }
+}
