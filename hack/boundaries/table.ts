@@ -309,6 +309,8 @@ export const rooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['fastify', 'zod'],
   },
+  // Figures of the traffic, merged over all proxies.
+  'operator/figures': { rooms: ['operator/compile/result.ts', 'operator/publish', ...contract] },
   'operator/purge': {
     rooms: [
       'operator/compile/result.ts',

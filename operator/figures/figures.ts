@@ -1,0 +1,138 @@
+// Figures as people read them, computed from the sum of what the proxies have counted.
+
+import { bucketsOf, middleOf, type Histogram } from '#proxy/contract/histogram.ts';
+import { rateOf, sumRows } from '#proxy/contract/traffic-merge.ts';
+import {
+  column,
+  columnCount,
+  figureId,
+  stepSeconds,
+  type FigureKind,
+  type RateWindow,
+  type TrafficRow,
+} from '#proxy/contract/traffic.ts';
+
+/** Amounts per second. */
+export interface Rate {
+  readonly requests: number;
+  /** Requests with a status of 400 or above, or without a response, as in Easegress; and all failures. */
+  readonly errors: number;
+  /** Requests with a status of 500 or above, or that the gateway or an upstream broke off. */
+  readonly failures: number;
+  /** Null without requests. */
+  readonly meanMs: number | null;
+}
+
+export type Rates = Readonly<Record<RateWindow, Rate>>;
+
+/** Milliseconds, each within 1 % of the true value. */
+export type Latency = Readonly<Record<'min' | 'mean' | 'max' | keyof typeof percentiles, number>>;
+
+export interface HistoryPoint extends Rate {
+  /** When the step ended. The last point has 0. */
+  readonly secondsAgo: number;
+}
+
+export interface Figures {
+  /** The name of a unit, or `UNIT#PART`. */
+  readonly id: string;
+  readonly kind: FigureKind;
+  /** The unit itself; for a route its rule, for a filter its pipeline, for an endpoint its pool. */
+  readonly unit: string;
+  /** The index of a route's path, a filter's name in the flow, or an endpoint's `host:port`. Empty for units. */
+  readonly part: string;
+  readonly rates: Rates;
+  /** Of the last one to two minutes; null without requests. */
+  readonly latency: Latency | null;
+  /** Requests of the same period by status code (`0` = no response). For a filter, by result (`ok` = none). */
+  readonly codes: Readonly<Record<string, number>>;
+  /** Since the proxies started. Routes, filters and endpoints start again after 15 minutes without a request. */
+  readonly totals: TrafficRow['totals'];
+  /** The last 15 minutes in steps of 15 seconds, oldest first. Empty unless the query asks for it. */
+  readonly history: readonly HistoryPoint[];
+  /** For how long requests have been failing. Null if none failed in the last minute, or without a history. */
+  readonly failingForSeconds: number | null;
+  /** What it was computed from. */
+  readonly row: TrafficRow;
+}
+
+const percentiles = { p25: 0.25, p50: 0.5, p75: 0.75, p90: 0.9, p95: 0.95, p98: 0.98, p99: 0.99, p999: 0.999 };
+/** Failures that are further apart belong to different incidents. */
+const quietSeconds = 60;
+
+export function figuresOf(row: TrafficRow): Figures {
+  const { kind, unit, part, totals } = row;
+  const history = historyOf(row.history);
+  return {
+    id: figureId(unit, part),
+    kind,
+    unit,
+    part,
+    rates: ratesOf(row.rates),
+    latency: latencyOf(row.latency),
+    codes: Object.fromEntries(row.codes),
+    totals,
+    history,
+    failingForSeconds: failingFor(history),
+    row,
+  };
+}
+
+/** The figures of several rows together, such as all listeners, under the name of the first. Null if there is none. */
+export function sumFigures(figures: readonly Figures[]): Figures | null {
+  const sum = sumRows(figures.map(({ row }) => row));
+  return sum === null ? null : figuresOf(sum);
+}
+
+export function ratesOf(rates: TrafficRow['rates']): Rates {
+  const within = (window: RateWindow): Rate => rateFrom((index) => rateOf(rates, window, index));
+  return { now: within('now'), m1: within('m1'), m5: within('m5'), m15: within('m15') };
+}
+
+function rateFrom(value: (column: number) => number): Rate {
+  const requests = value(column.requests);
+  const meanMs = requests === 0 ? null : value(column.durationMs) / requests;
+  return { requests, errors: value(column.errors), failures: value(column.failures), meanMs };
+}
+
+function latencyOf(histogram: Histogram): Latency | null {
+  const buckets = [...bucketsOf(histogram)];
+  const total = buckets.reduce((sum, [, count]) => sum + count, 0);
+  if (total === 0) return null;
+  // The nearest rank: the smallest value that at least this share of the requests does not exceed.
+  const at = (share: number): number => {
+    let left = Math.max(1, Math.ceil(share * total - 1e-9));
+    return middleOf(buckets.find(([, count]) => (left -= count) <= 0)?.[0] ?? 0);
+  };
+  const { p25, p50, p75, p90, p95, p98, p99, p999 } = percentiles;
+  return {
+    min: at(0),
+    mean: buckets.reduce((sum, [bucket, count]) => sum + middleOf(bucket) * count, 0) / total,
+    max: at(1),
+    p25: at(p25),
+    p50: at(p50),
+    p75: at(p75),
+    p90: at(p90),
+    p95: at(p95),
+    p98: at(p98),
+    p99: at(p99),
+    p999: at(p999),
+  };
+}
+
+function historyOf(values: readonly number[]): HistoryPoint[] {
+  const steps = Math.floor(values.length / columnCount);
+  return Array.from({ length: steps }, (_, step) => ({
+    secondsAgo: (steps - 1 - step) * stepSeconds,
+    ...rateFrom((index) => values[step * columnCount + index] ?? 0),
+  }));
+}
+
+function failingFor(history: readonly HistoryPoint[]): number | null {
+  let since: number | null = null;
+  for (const { secondsAgo, failures } of history.toReversed()) {
+    if (secondsAgo - (since ?? 0) >= quietSeconds) break;
+    if (failures > 0) since = secondsAgo + stepSeconds;
+  }
+  return since;
+}

@@ -1,0 +1,57 @@
+// Reads the figures of the whole fleet. Proxies are only asked while somebody calls this.
+
+import { gatherTraffic } from '#proxy/contract/traffic-merge.ts';
+import {
+  trafficAnswer,
+  trafficQuery,
+  trafficQuestion,
+  type FullQuery,
+  type TrafficAnswer,
+  type TrafficQuery,
+} from '#proxy/contract/traffic.ts';
+import { readAnswers, type AskFleet, type MissingAnswer } from '#operator/publish/ask-fleet.ts';
+import { figuresOf, type Figures } from './figures.ts';
+
+/** How much of the fleet a result covers. */
+export interface Coverage {
+  /** Proxies that answered. */
+  readonly proxies: number;
+  /** Their requests are not in the figures. */
+  readonly missing: readonly MissingAnswer[];
+  /** A proxy answered, but without some of its requests. */
+  readonly isPartial: boolean;
+}
+
+export interface FleetFigures extends Coverage {
+  /** Those of each kind are in the order of the query. Lists leave out what had no request in the last 15 minutes. */
+  readonly rows: readonly Figures[];
+  /** More rows match than were returned. */
+  readonly isCut: boolean;
+}
+
+/** `askFleet` gives equal questions the same object for a second, so viewers share the work of merging too. */
+const results = new WeakMap<object, Promise<FleetFigures>>();
+
+/** Throws only if the query exceeds the bounds of `trafficQuery`. Callers may share a result and must not change it. */
+export async function readFigures(askFleet: AskFleet, input: TrafficQuery = {}): Promise<FleetFigures> {
+  const query = trafficQuery.parse(input);
+  if (query.names !== undefined) return gather(askFleet, query);
+  const first = await askFleet(trafficQuestion, query);
+  const ask: AskFleet = (question, next) => (next === query ? Promise.resolve(first) : askFleet(question, next));
+  const result = results.get(first) ?? gather(ask, query);
+  results.set(first, result);
+  return result;
+}
+
+async function gather(askFleet: AskFleet, query: FullQuery): Promise<FleetFigures> {
+  const missing = new Map<string, MissingAnswer>();
+  let proxies = 0;
+  const ask = async (next: FullQuery): Promise<TrafficAnswer[]> => {
+    const read = readAnswers(await askFleet(trafficQuestion, next), trafficAnswer);
+    for (const one of read.missing) missing.set(one.who, one);
+    proxies = read.answers.length;
+    return read.answers.map(({ value }) => value);
+  };
+  const { rows, isCut, isPartial } = await gatherTraffic(ask, query);
+  return { rows: rows.map(figuresOf), isCut, isPartial, proxies, missing: [...missing.values()] };
+}

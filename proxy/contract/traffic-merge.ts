@@ -1,0 +1,115 @@
+// Adds up the answers to the question `traffic`: a proxy those of its threads, an operator those of its proxies.
+//
+// Each source sends only its own top rows. A row that one source has left out would be too low in the sum, so the
+// winners are then asked for again by name. Figures are therefore exact; only the choice of rows near the cut may not be.
+
+import { mergeHistograms } from './histogram.ts';
+import {
+  columnCount,
+  figureId,
+  figureKinds,
+  scoreOf,
+  windowNames,
+  type FullQuery,
+  type RateWindow,
+  type TrafficAnswer,
+  type TrafficRow,
+} from './traffic.ts';
+
+/** Returns one answer for each source. */
+export type AskSources = (query: FullQuery) => Promise<readonly TrafficAnswer[]>;
+
+/** So many rows fit into one answer, even with wide histograms and a history. */
+const namesPerQuestion = 50;
+
+/** The first rows are the best of each kind, then the second best, so that cutting the list spares every kind. */
+export async function gatherTraffic(ask: AskSources, query: FullQuery): Promise<TrafficAnswer> {
+  if (query.names !== undefined) return gatherByName(ask, query, query.names);
+  const answers = await ask(query);
+  const all = sumOf(answers);
+  const rows = bestRows(all.rows, query);
+  const isCut = all.isCut || rows.length < all.rows.length;
+  if (answers.length < 2 || !all.isCut) return { rows, isCut, isPartial: all.isPartial };
+  const names = rows.map(({ unit, part }) => figureId(unit, part));
+  const exact = await gatherByName(ask, query, names);
+  return { rows: bestRows(exact.rows, query), isCut, isPartial: all.isPartial || exact.isPartial };
+}
+
+async function gatherByName(ask: AskSources, query: FullQuery, names: readonly string[]): Promise<TrafficAnswer> {
+  const { sort, history, limit } = query;
+  const unique = [...new Set(names)];
+  const answers: TrafficAnswer[] = [];
+  for (let from = 0; from < unique.length; from += namesPerQuestion) {
+    answers.push(
+      ...(await ask({ names: unique.slice(from, from + namesPerQuestion), kinds: [], sort, limit, history })),
+    );
+  }
+  const sum = sumOf(answers);
+  return { ...sum, isPartial: sum.isPartial || sum.isCut };
+}
+
+function sumOf(answers: readonly TrafficAnswer[]): TrafficAnswer {
+  return {
+    rows: mergeRows(answers.flatMap(({ rows }) => rows)),
+    isCut: answers.some(({ isCut }) => isCut),
+    isPartial: answers.some(({ isPartial }) => isPartial),
+  };
+}
+
+/** Adds up the rows that have the same id. */
+export function mergeRows(rows: readonly TrafficRow[]): TrafficRow[] {
+  const byId = Map.groupBy(rows, ({ unit, part }) => figureId(unit, part));
+  return [...byId.values()].flatMap((same) => sumRows(same) ?? []);
+}
+
+/** The sum has the name of the first row. Null if there is none. */
+export function sumRows(rows: readonly TrafficRow[]): TrafficRow | null {
+  const [first] = rows;
+  if (first === undefined || rows.length === 1) return first ?? null;
+  const total = (key: keyof TrafficRow['totals']): number => rows.reduce((sum, { totals }) => sum + totals[key], 0);
+  const rates = new Map<string, number[]>();
+  const codes = new Map<string, number>();
+  for (const row of rows) {
+    for (const [from, values] of row.rates) rates.set(from, added(rates.get(from) ?? [], values));
+    for (const [code, count] of row.codes) codes.set(code, (codes.get(code) ?? 0) + count);
+  }
+  return {
+    ...first,
+    rates: [...rates],
+    totals: {
+      requests: total('requests'),
+      errors: total('errors'),
+      bytesIn: total('bytesIn'),
+      bytesOut: total('bytesOut'),
+      durationMs: total('durationMs'),
+    },
+    latency: mergeHistograms(rows.map(({ latency }) => latency)),
+    codes: [...codes],
+    history: rows.reduce<number[]>((sum, { history }) => added(sum, history), []),
+  };
+}
+
+/** One column of one window, summed over the given origins. */
+export function rateOf(rates: TrafficRow['rates'], window: RateWindow, column: number): number {
+  const at = windowNames.indexOf(window) * columnCount + column;
+  return rates.reduce((sum, [, values]) => sum + (values[at] ?? 0), 0);
+}
+
+function bestRows(rows: readonly TrafficRow[], { sort, limit }: FullQuery): TrafficRow[] {
+  const scored = rows
+    .map((row) => ({ row, score: scoreOf(sort, (window, column) => rateOf(row.rates, window, column)) }))
+    .toSorted((a, b) => b.score - a.score || (idOf(a.row) < idOf(b.row) ? -1 : 1));
+  const byKind = Map.groupBy(scored, ({ row }) => row.kind);
+  return Array.from({ length: limit }, (_, rank) =>
+    figureKinds.flatMap((kind) => byKind.get(kind)?.[rank]?.row ?? []),
+  ).flat();
+}
+
+function idOf({ unit, part }: TrafficRow): string {
+  return figureId(unit, part);
+}
+
+function added(sum: number[], values: readonly number[]): number[] {
+  for (const [at, value] of values.entries()) sum[at] = (sum[at] ?? 0) + value;
+  return sum;
+}
