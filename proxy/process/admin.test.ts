@@ -13,7 +13,7 @@ let reason: string | null = null;
 /** `level page` of each line that the pages had logged. */
 let told: string[] = [];
 
-async function start(debugPort: number | null = 0, traffic: Collector = () => {}): Promise<Admin> {
+async function start(debugPort: number | null = 0, traffic: Collector = () => []): Promise<Admin> {
   const log = logTo((level, { page }) => void told.push(`${level} ${String(page)}`));
   const metrics = createMetrics(log);
   metrics.gauge({ name: 'easegress_x', help: 'X.' }, () => 1);
@@ -61,6 +61,50 @@ describe('the admin pages', () => {
   it('show metrics as text', async () => {
     const { port } = await start();
     expect((await get(port, '/metrics')).body).toContain('easegress_x 1\n');
+  });
+
+  it.each([
+    ['*/*', 'text/plain'],
+    ['application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5,*/*;q=0.1', 'application/openmetrics'],
+    ['application/vnd.google.protobuf;q=0.6, Application/OpenMetrics-Text; q=0.5', 'application/openmetrics'],
+    ['text/plain;version=0.0.4;q=0.5,application/openmetrics-text;version=1.0.0;q=0.4', 'text/plain'],
+    ['application/openmetrics-text;q=0', 'text/plain'],
+    ['application/openmetrics-text;version=2.0.0,text/plain;q=0.1', 'text/plain'],
+  ])('answer a scrape that accepts %s with %s', async (accept, type) => {
+    const { port } = await start(null);
+    const response = await fetch(`http://127.0.0.1:${port}/metrics`, { headers: { accept } });
+    expect(response.headers.get('content-type')).toContain(type);
+    expect(response.headers.get('content-encoding')).toBe('gzip');
+    expect((await response.text()).endsWith('# EOF\n')).toBe(type !== 'text/plain');
+  });
+
+  it('abort a scrape whose traffic metrics fail after a part was sent', async () => {
+    const { port } = await start(null, function* () {
+      yield '#\n'.repeat(100_000);
+      throw new Error('no more');
+    });
+    await expect(fetch(`http://127.0.0.1:${port}/metrics`).then((response) => response.text())).rejects.toThrow(
+      /terminated|fetch failed/,
+    );
+    await expect.poll(() => told).toEqual(['error /metrics']);
+  });
+
+  it.each(['gzip', 'identity'])('stop rendering for a scraper that has left (%s)', async (encoding) => {
+    const stopped = Promise.withResolvers<void>();
+    const { port } = await start(null, function* () {
+      try {
+        for (;;) yield `# ${Math.random()}\n`;
+      } finally {
+        stopped.resolve();
+      }
+    });
+    const socket = connect(port, '127.0.0.1');
+    socket.write(`GET /metrics HTTP/1.1\r\nHost: a\r\nAccept-Encoding: ${encoding}\r\n\r\n`);
+    await once(socket, 'data');
+    socket.resetAndDestroy();
+    await stopped.promise;
+    expect((await get(port, '/healthz')).status).toBe(200);
+    expect(told).toEqual([]);
   });
 
   it('outlive a machine that has no descriptor or memory left for a connection', async () => {
@@ -130,7 +174,7 @@ describe('the admin pages', () => {
     const make = (): void => {
       if (broken) throw new Error('broken');
     };
-    const { port, debugPort } = await start(0, make);
+    const { port, debugPort } = await start(0, () => make() ?? []);
     admin?.debug('x', () => make() ?? 'x');
     const failed = { status: 500, body: 'cannot render this page: broken\n' };
     for (let twice = 0; twice < 2; twice++) {

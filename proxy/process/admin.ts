@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Log } from './log.ts';
 import type { Metrics } from './metrics.ts';
+import { sendMetrics } from './metrics-response.ts';
 import { Newcomers } from './newcomers.ts';
 
 export interface AdminOptions {
@@ -85,8 +86,8 @@ async function openPages(options: AdminOptions, faults: PageFaults): Promise<Ser
     answer(request, response, { ...options, page }).then(
       () => faults.made(page),
       (error: unknown) => {
-        response.statusCode = 500;
-        response.end(faults.failed(page, error));
+        const text = faults.failed(page, error);
+        if (!response.headersSent) response.writeHead(500).end(text);
       },
     );
   });
@@ -120,8 +121,8 @@ async function answer(
   response: ServerResponse,
   { page, metrics, notReady }: AdminOptions & { readonly page: string },
 ): Promise<void> {
-  const send = (status: number, body: string, type = 'text/plain; charset=utf-8'): void => {
-    response.writeHead(status, { 'content-type': type });
+  const send = (status: number, body: string): void => {
+    response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' });
     response.end(request.method === 'HEAD' ? undefined : body);
   };
   if (request.method !== 'GET' && request.method !== 'HEAD') return send(405, '');
@@ -133,7 +134,7 @@ async function answer(
       return send(reason === null ? 200 : 503, `${reason ?? 'ok'}\n`);
     }
     case '/metrics':
-      return send(200, await metrics.render(), metrics.contentType);
+      return sendMetrics(request, response, metrics);
     default:
       return send(404, 'no such page\n');
   }

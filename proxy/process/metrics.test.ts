@@ -1,8 +1,12 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { exemplarsPerBucket } from './exemplars.ts';
+import type { Format } from './exposition.ts';
 import { logTo } from './log.ts';
 import { createMetrics } from './metrics.ts';
 import { SeriesPages, addOne, cell, count, pageBytes, slotsPerPage } from './series.ts';
-import { SeriesTable, type SeriesFamily } from './series-table.ts';
+import { SeriesTable } from './series-table.ts';
+import type { SeriesFamily } from './series-text.ts';
 
 const route: SeriesFamily = { prefix: 'easegress_route', label: 'route', what: 'taken by the route', bytes: true };
 const upstream: SeriesFamily = {
@@ -33,10 +37,8 @@ function add(world: ReturnType<typeof createTable>, name: string, family = route
   });
 }
 
-function text(table: SeriesTable): string {
-  const out: string[] = [];
-  table.collect(out);
-  return out.join('');
+function text(table: SeriesTable, format: Format = 'prometheus'): string {
+  return [...table.collect(format)].join('');
 }
 
 const silent = logTo(() => undefined);
@@ -186,7 +188,98 @@ describe('request counters', () => {
   });
 });
 
+describe('exemplars', () => {
+  const [older, newer] = ['0af7651916cd43dd8448eb211c80319c', 'f00000000000000100000000ffffffff'] as const;
+  const exemplars = (table: SeriesTable): string[] => text(table, 'openmetrics').match(/^.* # \{.*$/gm) ?? [];
+
+  let time = 0;
+
+  function traced(pages: SeriesPages | undefined, name: string, traceId: string, durationMs: number): void {
+    if (pages === undefined) throw new Error('no such thread');
+    count(pages.handle(name), { ...ok, durationMs });
+    pages.exemplar(name, { traceId, seconds: durationMs / 1000, time: time++ });
+  }
+
+  it('show the newest trace of each bucket over all threads, in OpenMetrics only', () => {
+    const world = createTable();
+    time = 1_700_000_000_000;
+    add(world, 'a');
+    traced(world.pages[0], 'a', older, 7);
+    traced(world.pages[1], 'a', newer, 8);
+    traced(world.pages[0], 'a', '463ac35c9f6413ad', 20_000);
+    const bucket = 'easegress_route_request_duration_seconds_bucket';
+    expect(exemplars(world.table)).toEqual([
+      `${bucket}{route="a",le="0.01"} 2 # {trace_id="${newer}"} 0.008 1700000000.001`,
+      `${bucket}{route="a",le="+Inf"} 3 # {trace_id="0000000000000000463ac35c9f6413ad"} 20 1700000000.002`,
+    ]);
+    expect(text(world.table)).not.toContain('trace_id');
+  });
+
+  it('never show the trace of another name, and keep a slow request among fast ones', () => {
+    const world = createTable(2000, 1);
+    for (let i = 0; i <= exemplarsPerBucket; i++) add(world, `r${i}`);
+    traced(world.pages[0], 'r0', older, 3000);
+    traced(world.pages[0], 'r0', older, 1);
+    traced(world.pages[0], `r${exemplarsPerBucket}`, newer, 1);
+    expect(exemplars(world.table).map((line) => /route="(\w+)",le="(.*?)".*id="(\w+)"/.exec(line)?.slice(1))).toEqual([
+      ['r0', '5', older],
+      [`r${exemplarsPerBucket}`, '0.005', newer],
+    ]);
+  });
+
+  it('are forgotten with their name', () => {
+    const world = createTable(1, 1);
+    add(world, 'a');
+    traced(world.pages[0], 'a', older, 7);
+    world.table.remove('a');
+    world.clock.now = 300_000;
+    world.table.expire();
+    add(world, 'b');
+    count((world.pages[0] as SeriesPages).handle('b'), ok);
+    expect(exemplars(world.table)).toEqual([]);
+  });
+});
+
 describe('the metrics page', () => {
+  it('lets other work run between the slices of a large page, however many scrapes there are', async () => {
+    const metrics = createMetrics(silent);
+    let made = 0;
+    metrics.collect(function* () {
+      for (let i = 0; i < 640; i++, made++) yield `${'x'.repeat(1023)}\n`;
+    });
+    const scrapes = Promise.all([metrics.render(), metrics.render(), metrics.render()]);
+    await setImmediate();
+    let most = 0;
+    for (let turn = 0; turn < 40; turn++) {
+      const before = made;
+      await setImmediate();
+      most = Math.max(most, made - before);
+    }
+    await scrapes;
+    expect(most).toBe(64);
+  });
+
+  it('has the same samples in OpenMetrics, with its own header lines and end', async () => {
+    const metrics = createMetrics(silent);
+    metrics.counter({ name: 'easegress_b_total', help: 'The "B".' }, () => 2);
+    metrics.counter({ name: 'total_c', help: 'C.' }, () => 3);
+    const page = await metrics.render('openmetrics');
+    expect(page).toContain('# HELP easegress_b The \\"B\\".\n# TYPE easegress_b counter\neasegress_b_total 2\n');
+    expect(page).toContain('# TYPE total_c unknown\ntotal_c 3\n');
+    expect(page).toContain('# TYPE process_cpu_seconds counter\nprocess_cpu_seconds_total ');
+    expect(page).not.toContain('\n\n');
+    expect(page.endsWith('\n# EOF\n')).toBe(true);
+  });
+
+  it('escapes the name of an event that a module chose', () => {
+    const world = createTable(1, 1);
+    const [pages] = world.pages as [SeriesPages];
+    pages.assign('f', world.table.assign('f', { events: [] }, 'filter="f"') ?? 0);
+    world.table.nameEvent('f', 0, 'a"} 1\nup 0');
+    addOne(pages.handle('f'), 0);
+    expect(text(world.table)).toContain('{filter="f",event="a\\"} 1\\nup 0"} 1\n');
+  });
+
   it('leaves out what cannot be read, whole, tells it once and counts it, until it can', async () => {
     const told: unknown[] = [];
     const metrics = createMetrics(logTo((level, { metric }) => void told.push([level, metric])));

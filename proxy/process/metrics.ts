@@ -1,40 +1,33 @@
-// Renders /metrics in the Prometheus 0.0.4 text format. Each metric's owner registers a reader; no values are stored
-// here. Process metrics come from prom-client, loaded on the first scrape. An unreadable metric is omitted, logged once
-// and counted, so that the others are still served. Unreadable traffic metrics fail the whole scrape, because a page
-// without them would look healthy.
+// Renders /metrics, in slices between which the thread does its other work. Each metric's owner registers a reader; no
+// values are stored here.
+//
+// Process metrics come from prom-client, loaded on the first scrape. An unreadable metric is omitted, logged once and
+// counted, so that the others are still served. Unreadable traffic metrics fail the whole scrape, because a page without
+// them would look healthy.
 
+import { setImmediate } from 'node:timers/promises';
+import { familyHead, labelText, numberText, toOpenMetrics, type Format, type MetricHelp } from './exposition.ts';
 import type { Log } from './log.ts';
-
-export interface MetricHelp {
-  /** Whole name, with unit and, for a counter, `_total`. */
-  readonly name: string;
-  readonly help: string;
-}
 
 /** Label values and a number. */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-/** Writes whole families, header lines included. */
-export type Collector = (out: string[]) => void;
+/** Yields whole families, header lines included, in short pieces. Work without output yields empty pieces. */
+export type Collector = (format: Format) => Iterable<string> | Promise<Iterable<string>>;
 
 export interface Metrics {
   gauge(metric: MetricHelp, read: () => number | Iterable<Sample>): void;
   counter(metric: MetricHelp, read: () => number | Iterable<Sample>): void;
-  /** For the families that a page is asked for: when the collector throws, so does render(). */
+  /** For the families that a page is asked for: when the collector throws, the page fails. */
   collect(collector: Collector): void;
-  render(): Promise<string>;
-  readonly contentType: string;
+  /** The page, piece by piece. */
+  slices(format: Format): AsyncGenerator<string>;
+  /** The whole page. */
+  render(format?: Format): Promise<string>;
 }
 
-interface Registered {
-  /** What it is called in the log. */
-  readonly name: string;
-  readonly collect: (out: string[]) => void | Promise<void>;
-  /** Without it there is no page. */
-  readonly needed: boolean;
-  /** It failed the last time. */
-  failing: boolean;
-}
+/** A slice ends at either bound. It takes well under a millisecond to make. */
+const slice = { characters: 64 * 1024, pieces: 1024 } as const;
 
 const failedMetric = {
   name: 'easegress_metrics_failed_total',
@@ -42,68 +35,79 @@ const failedMetric = {
 };
 
 export function createMetrics(log: Pick<Log, 'error'>): Metrics {
-  const collectors: Registered[] = [];
+  const collectors: Collector[] = [];
   let failed = 0;
-  const add = (name: string, collect: Registered['collect'], needed = false): void =>
-    void collectors.push({ name, collect, needed, failing: false });
+  const optional = (name: string, read: (format: Format) => string | Promise<string>): Collector => {
+    let isFailing = false;
+    return async (format) => {
+      try {
+        const text = await read(format);
+        isFailing = false;
+        return [text];
+      } catch (error) {
+        failed++;
+        if (!isFailing) log.error({ err: error, metric: name }, 'cannot read a metric; omitting it');
+        isFailing = true;
+        return [];
+      }
+    };
+  };
   const register = (type: 'gauge' | 'counter', metric: MetricHelp, read: () => number | Iterable<Sample>): void => {
-    add(metric.name, (out) => {
-      const value = read();
-      const samples: Iterable<Sample> = typeof value === 'number' ? [[{}, value]] : value;
-      familyHead(out, metric, type);
-      for (const [labels, number] of samples) out.push(`${metric.name}${labelText(labels)} ${numberText(number)}\n`);
-    });
+    collectors.push(optional(metric.name, (format) => familyHead(metric, type, format) + samplesText(metric, read())));
   };
-  const collect = async (one: Registered, page: string[]): Promise<void> => {
-    const own: string[] = [];
-    try {
-      await one.collect(own);
-      one.failing = false;
-      for (const text of own) page.push(text);
-    } catch (error) {
-      if (one.needed) throw error;
-      failed++;
-      if (!one.failing) log.error({ err: error, metric: one.name }, 'cannot read a metric; omitting it');
-      one.failing = true;
-    }
-  };
-  const figures: Registered = {
-    name: 'process',
-    collect: async (out) => void out.push(await processFigures()),
-    needed: false,
-    failing: false,
-  };
+  const last: Collector[] = [
+    optional('process', async (format) => {
+      const text = await processFigures();
+      return format === 'openmetrics' ? toOpenMetrics(text) : text;
+    }),
+    (format) => [familyHead(failedMetric, 'counter', format), samplesText(failedMetric, failed)],
+    (format) => (format === 'openmetrics' ? ['# EOF\n'] : []),
+  ];
+  // Scrapes take turns, so that any number of them delays other work by one slice.
+  let turn = Promise.resolve();
+  const pause = (): Promise<void> => (turn = turn.then(() => setImmediate()));
+  const slices = (format: Format): AsyncGenerator<string> => sliced([...collectors, ...last], format, pause);
   return {
     gauge: (metric, read) => register('gauge', metric, read),
     counter: (metric, read) => register('counter', metric, read),
-    collect: (collector) => add(collector.name, collector, true),
-    contentType: 'text/plain; version=0.0.4; charset=utf-8',
-    async render() {
-      const out: string[] = [];
-      for (const one of [...collectors, figures]) await collect(one, out);
-      familyHead(out, failedMetric, 'counter');
-      out.push(`${failedMetric.name} ${failed}\n`);
-      return out.join('');
+    collect: (collector) => void collectors.push(collector),
+    slices,
+    async render(format = 'prometheus') {
+      let page = '';
+      for await (const text of slices(format)) page += text;
+      return page;
     },
   };
 }
 
-export function familyHead(out: string[], metric: MetricHelp, type: 'gauge' | 'counter' | 'histogram'): void {
-  out.push(`# HELP ${metric.name} ${metric.help}\n# TYPE ${metric.name} ${type}\n`);
+async function* sliced(
+  collectors: readonly Collector[],
+  format: Format,
+  pause: () => Promise<void>,
+): AsyncGenerator<string> {
+  let text = '';
+  let pieces = 0;
+  for (const collector of collectors) {
+    for (const piece of await collector(format)) {
+      text += piece;
+      if (++pieces < slice.pieces && text.length < slice.characters) continue;
+      if (text !== '') yield text;
+      text = '';
+      pieces = 0;
+      await pause();
+    }
+  }
+  if (text !== '') yield text;
 }
 
-function labelText(labels: Readonly<Record<string, string>>): string {
-  const parts = Object.entries(labels).map(([name, value]) => `${name}="${escapeLabel(value)}"`);
-  return parts.length === 0 ? '' : `{${parts.join(',')}}`;
-}
-
-export function escapeLabel(value: string): string {
-  return /[\\"\n]/.test(value) ? value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n') : value;
-}
-
-export function numberText(value: number): string {
-  if (Number.isFinite(value)) return String(value);
-  return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
+function samplesText({ name }: MetricHelp, value: number | Iterable<Sample>): string {
+  if (typeof value === 'number') return `${name} ${numberText(value)}\n`;
+  let lines = '';
+  for (const [labels, number] of value) {
+    const text = labelText(labels);
+    lines += `${name}${text === '' ? '' : `{${text}}`} ${numberText(number)}\n`;
+  }
+  return lines;
 }
 
 /** Gauges that end in `_total`, which only counters may; the gauges by type, without it, say the same. */

@@ -1,49 +1,45 @@
-// The main thread's side of the request counters: assigns slots to names and renders the sums over all threads. Each
+// The main thread's side of the request counters: assigns slots to names and sums them over all threads. Each
 // family has a label for the name and at most one more from a closed set, so the number of series grows only with the
 // number of names. Names beyond the cap are counted in the sink slot, and a metric reports how many there are.
 
-import { addAll } from '#proxy/primitives/add-all.ts';
-import { cell, durationBuckets, errorSlot, firstSlot, pageBytes, slotsPerPage, threadSlot } from './series.ts';
-import { escapeLabel, familyHead, numberText, type Collector } from './metrics.ts';
+import type { Exemplar } from './exemplars.ts';
+import type { Format } from './exposition.ts';
+import { eventsText, familyText, requestsOf, type EventFamily, type Row, type SeriesFamily } from './series-text.ts';
+import { cell, errorSlot, firstSlot, threadSlot } from './series.ts';
+import { SlotMemory } from './slot-memory.ts';
 
-export interface SeriesFamily {
-  /** `easegress_route`: every name of the family begins with it. */
-  readonly prefix: string;
-  /** Name of the label. */
-  readonly label: string;
-  /** What is counted, for the help text: `answered by the route`. */
-  readonly what: string;
-  /** Whether bytes are counted for it. */
-  readonly bytes: boolean;
-  /** Reasons of failure that are counted for it, in the order of their cells; 11 at most. */
-  readonly failures?: readonly string[];
-  /** Further counters, in the cells after the failures; 19 at most together with them. `labels` is text. */
-  readonly counters?: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
+/** A family whose owner decides what the cells mean, and renders them from `rows()`. */
+export interface CustomFamily {
+  readonly custom: string;
 }
 
-/** Filter events. Each has a cell, so there are at most 40. */
-export interface EventFamily {
-  readonly events: readonly (string | undefined)[];
-  /** Default: `filter`. */
-  readonly of?: keyof typeof eventMetrics;
-}
+export type Family = SeriesFamily | EventFamily | CustomFamily;
 
-const eventMetrics = {
-  filter: {
-    name: 'easegress_filter_events_total',
-    help: 'Events counted by filters. The README of each filter lists its events.',
-  },
-  upstream: { name: 'easegress_upstream_events_total', help: 'Events of upstream policies, such as retries.' },
-} as const;
-
-interface Slot {
+class Slot implements Row {
   readonly name: string;
-  family: SeriesFamily | EventFamily;
-  /** For an EventFamily: all labels as text. */
-  readonly labelValue: string;
+  family: Family;
+  labelValue: string;
   readonly index: number;
   /** When it was removed, null while it is in use. */
-  removedAt: number | null;
+  removedAt: number | null = null;
+  /** null once the slot is free. A scrape may still hold it, and must not show the numbers of the next name. */
+  memory: SlotMemory | null;
+
+  constructor(of: Pick<Slot, 'name' | 'family' | 'labelValue' | 'index'>, memory: SlotMemory) {
+    this.name = of.name;
+    this.family = of.family;
+    this.labelValue = of.labelValue;
+    this.index = of.index;
+    this.memory = memory;
+  }
+
+  value(index: number): number {
+    return this.memory?.sum(this.index, index) ?? 0;
+  }
+
+  exemplar(bucket: number): Exemplar | null {
+    return this.memory?.newestExemplar(this.index, bucket) ?? null;
+  }
 }
 
 export interface SeriesTableOptions {
@@ -70,28 +66,28 @@ export class SeriesTable {
   private filters = 0;
   private readonly free: number[] = [];
   private next = firstSlot;
-  /** [thread][page] */
-  private readonly threads: SharedArrayBuffer[][];
+  private readonly memory: SlotMemory;
 
   constructor(threads: number, options: SeriesTableOptions) {
     this.options = options;
-    this.threads = Array.from({ length: threads }, () => [new SharedArrayBuffer(pageBytes)]);
+    this.memory = new SlotMemory(threads);
   }
 
   get threadCount(): number {
-    return this.threads.length;
+    return this.memory.pages.length;
   }
 
   /** Pages of one thread, in order. A thread that is started again gets the same ones, so that counters never fall. */
   pages(thread: number): readonly SharedArrayBuffer[] {
-    return this.threads[thread] ?? [];
+    return this.memory.pages[thread] ?? [];
   }
 
   /** The slot of a name, null when the cap is reached. A name that comes back in time keeps its numbers. */
-  assign(name: string, family: SeriesFamily | EventFamily, labelValue: string): number | null {
+  assign(name: string, family: Family, labelValue: string): number | null {
     const known = this.slots.get(name);
     if (known !== undefined) {
       known.removedAt = null;
+      known.labelValue = labelValue;
       this.removed.delete(known);
       return known.index;
     }
@@ -104,9 +100,9 @@ export class SeriesTable {
     }
     refused.delete(name);
     if (isFilter) this.filters++;
-    const index = this.free.pop() ?? this.take();
-    this.clear(index);
-    this.slots.set(name, { name, family, labelValue, index, removedAt: null });
+    const index = this.free.pop() ?? this.next++;
+    this.memory.prepare(index);
+    this.slots.set(name, new Slot({ name, family, labelValue, index }, this.memory));
     return index;
   }
 
@@ -138,6 +134,7 @@ export class SeriesTable {
       this.removed.delete(slot);
       this.slots.delete(slot.name);
       if ('events' in slot.family) this.filters--;
+      slot.memory = null;
       this.free.push(slot.index);
       names.push(slot.name);
     }
@@ -164,175 +161,36 @@ export class SeriesTable {
 
   /** Sum of one of the threads' own counters. */
   threadTotal(index: number): number {
-    return this.sum(threadSlot)[index] ?? 0;
+    return this.memory.sum(threadSlot, index);
   }
 
   /** Requests counted for each name of a family, by label. */
   requests(family: SeriesFamily): ReadonlyMap<string, number> {
-    const counts = new Map<string, number>();
-    for (const slot of this.slots.values()) {
-      if (slot.family !== family) continue;
-      const codes = this.sum(slot.index).subarray(cell.code, cell.code + 6);
-      counts.set(
-        slot.labelValue,
-        codes.reduce((sum, count) => sum + count, 0),
-      );
-    }
-    return counts;
+    return new Map(this.rows(family).map((row) => [row.labelValue, requestsOf(row)]));
+  }
+
+  rows(family: Family): Row[] {
+    return [...this.slots.values()].filter((slot) => slot.family === family);
   }
 
   /** Requests that ended with one error, in all threads. */
   errorTotal(index: number): number {
-    return this.sum(errorSlot)[index] ?? 0;
+    return this.memory.sum(errorSlot, index);
   }
 
   /** One of a thread's own cells, also when the thread has ended. */
   threadValue(thread: number, index: number): number {
-    const page = this.threads[thread]?.[0];
+    const page = this.pages(thread)[0];
     return page === undefined ? 0 : (new Float64Array(page)[threadSlot * cell.perSlot + index] ?? 0);
   }
 
-  readonly collect: Collector = (out) => {
-    for (const family of this.options.families) {
-      this.collectFamily(family, out);
-      if (family.counters !== undefined) this.collectCounters(family, out);
-    }
+  readonly collect = (format: Format): Iterable<string> => this.text(format);
+
+  private *text(format: Format): Generator<string> {
+    for (const family of this.options.families) yield* familyText(family, this.rows(family), format);
     if (this.filters === 0) return;
-    this.collectEvents('filter', out);
-    this.collectEvents('upstream', out);
-  };
-
-  private take(): number {
-    const index = this.next++;
-    const page = (index / slotsPerPage) | 0;
-    for (const pages of this.threads) pages[page] ??= new SharedArrayBuffer(pageBytes);
-    return index;
+    const slots = [...this.slots.values()];
+    yield* eventsText('filter', slots, format);
+    yield* eventsText('upstream', slots, format);
   }
-
-  private clear(index: number): void {
-    for (const cells of this.cellsOf(index)) cells.fill(0);
-  }
-
-  private *cellsOf(index: number): Generator<Float64Array> {
-    const page = (index / slotsPerPage) | 0;
-    const offset = (index % slotsPerPage) * cell.perSlot * Float64Array.BYTES_PER_ELEMENT;
-    for (const pages of this.threads) {
-      const buffer = pages[page];
-      if (buffer !== undefined) yield new Float64Array(buffer, offset, cell.perSlot);
-    }
-  }
-
-  private sum(index: number): Float64Array {
-    const total = new Float64Array(cell.perSlot);
-    for (const cells of this.cellsOf(index))
-      for (let i = 0; i < total.length; i++) total[i] = at(total, i) + at(cells, i);
-    return total;
-  }
-
-  private collectEvents(of: keyof typeof eventMetrics, out: string[]): void {
-    const { name } = eventMetrics[of];
-    familyHead(out, eventMetrics[of], 'counter');
-    for (const { family, index, labelValue } of this.slots.values()) {
-      if (!('events' in family) || (family.of ?? 'filter') !== of) continue;
-      const cells = this.sum(index);
-      for (const [at, event] of family.events.entries()) {
-        const value = cells[at] ?? 0;
-        if (value > 0 && event !== undefined)
-          out.push(`${name}{${labelValue},event="${event}"} ${numberText(value)}\n`);
-      }
-    }
-  }
-
-  private collectCounters(family: SeriesFamily, out: string[]): void {
-    const { counters = [], failures = [] } = family;
-    const slots = [...this.slots.values()].filter((slot) => slot.family === family);
-    const sums = slots.map(({ index, labelValue }) => ({ cells: this.sum(index), labelValue }));
-    for (const [index, counter] of counters.entries()) {
-      if (counter.name !== counters[index - 1]?.name) familyHead(out, counter, 'counter');
-      const more = counter.labels === undefined ? '' : `,${counter.labels}`;
-      for (const { cells, labelValue } of sums) {
-        const value = at(cells, cell.failure + failures.length + index);
-        if (value > 0)
-          out.push(`${counter.name}{${family.label}="${escapeLabel(labelValue)}"${more}} ${numberText(value)}\n`);
-      }
-    }
-  }
-
-  /** Names without a single request are left out: a table of 10,000 idle routes is a short page. */
-  private collectFamily(family: SeriesFamily, out: string[]): void {
-    const requests: string[] = [];
-    const durations: string[] = [];
-    const received: string[] = [];
-    const sent: string[] = [];
-    const failed: string[] = [];
-    const { prefix, failures = [] } = family;
-    for (const slot of this.slots.values()) {
-      if (slot.family !== family) continue;
-      const cells = this.sum(slot.index);
-      const label = `${family.label}="${escapeLabel(slot.labelValue)}"`;
-      const total = bucketLines(cells, `${prefix}_request_duration_seconds`, label, durations);
-      if (total === 0) continue;
-      codeLines(cells, `${prefix}_requests_total`, label, requests);
-      failureLines(cells, { name: `${prefix}_failures_total`, label, reasons: failures }, failed);
-      received.push(`${prefix}_received_bytes_total{${label}} ${numberText(at(cells, cell.bytesIn))}\n`);
-      sent.push(`${prefix}_sent_bytes_total{${label}} ${numberText(at(cells, cell.bytesOut))}\n`);
-    }
-    const { what } = family;
-    familyHead(
-      out,
-      { name: `${prefix}_requests_total`, help: `Requests ${what}, by class of status code.` },
-      'counter',
-    );
-    addAll(out, requests);
-    const duration = { name: `${prefix}_request_duration_seconds`, help: `Duration of requests ${what}.` };
-    familyHead(out, duration, 'histogram');
-    addAll(out, durations);
-    if (failures.length > 0) {
-      familyHead(out, { name: `${prefix}_failures_total`, help: `Failed requests ${what}, by reason.` }, 'counter');
-      addAll(out, failed);
-    }
-    if (!family.bytes) return;
-    familyHead(out, { name: `${prefix}_received_bytes_total`, help: `Bytes received in requests ${what}.` }, 'counter');
-    addAll(out, received);
-    familyHead(out, { name: `${prefix}_sent_bytes_total`, help: `Bytes sent for requests ${what}.` }, 'counter');
-    addAll(out, sent);
-  }
-}
-
-function codeLines(cells: Float64Array, name: string, label: string, out: string[]): void {
-  for (let codeClass = 0; codeClass <= 5; codeClass++) {
-    const value = at(cells, cell.code + codeClass);
-    if (value === 0) continue;
-    out.push(`${name}{${label},code_class="${codeClass === 0 ? 'none' : `${codeClass}xx`}"} ${numberText(value)}\n`);
-  }
-}
-
-function failureLines(
-  cells: Float64Array,
-  { name, label, reasons }: { readonly name: string; readonly label: string; readonly reasons: readonly string[] },
-  out: string[],
-): void {
-  for (const [index, reason] of reasons.entries()) {
-    const value = at(cells, cell.failure + index);
-    if (value > 0) out.push(`${name}{${label},reason="${reason}"} ${numberText(value)}\n`);
-  }
-}
-
-/** Adds the lines of one histogram, as one text, when it is not empty, and returns its count. */
-function bucketLines(cells: Float64Array, name: string, label: string, out: string[]): number {
-  let total = 0;
-  let lines = '';
-  const beginning = `${name}_bucket{${label},le="`;
-  for (let i = 0; i <= durationBuckets.length; i++) {
-    total += at(cells, cell.bucket + i);
-    lines += `${beginning}${durationBuckets[i] ?? '+Inf'}"} ${total}\n`;
-  }
-  if (total === 0) return 0;
-  const sum = numberText(at(cells, cell.durationSum));
-  out.push(`${lines}${name}_sum{${label}} ${sum}\n${name}_count{${label}} ${total}\n`);
-  return total;
-}
-
-function at(cells: Float64Array, index: number): number {
-  return cells[index] as number;
 }

@@ -5,6 +5,8 @@
 // Slot 0 is the sink: what got no slot of its own (the cap was reached) is counted there and shown nowhere else.
 // Slot 1 holds the thread's own counters, slot 2 how many requests ended with which error.
 
+import { exemplarBytes, ExemplarTable, type Exemplar } from './exemplars.ts';
+
 export const slotsPerPage = 256;
 const sinkSlot = 0;
 export const threadSlot = 1;
@@ -54,11 +56,17 @@ export const tunnelCells = {
 } as const;
 
 export const pageBytes = slotsPerPage * cell.perSlot * Float64Array.BYTES_PER_ELEMENT;
+/** The exemplars of a thread follow the slots of its first page. They take no physical memory until there are traces. */
+export const firstPageBytes = pageBytes + exemplarBytes(durationBuckets.length + 1);
 
 /** Where one name is counted. Kept by what is built for a unit; `cells` and `base` move when the slot is taken away. */
 export interface SeriesHandle {
   cells: Float64Array;
   base: number;
+}
+
+interface SlotHandle extends SeriesHandle {
+  slot: number;
 }
 
 /** One request, or one call of an upstream. */
@@ -110,16 +118,18 @@ function bucketOf(seconds: number): number {
 /** A data thread's side: handles by name of the unit, on pages that main hands out. */
 export class SeriesPages {
   private readonly pages: Float64Array[] = [];
-  private readonly handles = new Map<string, SeriesHandle>();
-  private readonly sink: SeriesHandle;
+  private readonly handles = new Map<string, SlotHandle>();
+  private readonly sink: SlotHandle;
+  private readonly exemplars: ExemplarTable;
   readonly thread: SeriesHandle;
   readonly errors: SeriesHandle;
 
   /** `first` is page 0, which every thread gets at its start. */
   constructor(first: SharedArrayBuffer) {
     const cells = new Float64Array(first);
+    this.exemplars = new ExemplarTable(first, pageBytes);
     this.pages.push(cells);
-    this.sink = { cells, base: sinkSlot * cell.perSlot };
+    this.sink = { cells, base: sinkSlot * cell.perSlot, slot: sinkSlot };
     this.thread = { cells, base: threadSlot * cell.perSlot };
     this.errors = { cells, base: errorSlot * cell.perSlot };
   }
@@ -134,16 +144,23 @@ export class SeriesPages {
     return this.handles.get(name) ?? this.sink;
   }
 
+  /** Keeps a traced request as the example of its bucket in the histogram of a name. */
+  exemplar(name: string, exemplar: Exemplar): void {
+    const handle = this.handles.get(name);
+    if (handle !== undefined) this.exemplars.write(handle.slot, bucketOf(exemplar.seconds), exemplar);
+  }
+
   assign(name: string, slot: number): void {
     const cells = this.pages[(slot / slotsPerPage) | 0];
     if (cells === undefined) return;
     const base = (slot % slotsPerPage) * cell.perSlot;
     const known = this.handles.get(name);
     if (known === undefined) {
-      this.handles.set(name, { cells, base });
+      this.handles.set(name, { cells, base, slot });
     } else {
       known.cells = cells;
       known.base = base;
+      known.slot = slot;
     }
   }
 

@@ -4,6 +4,7 @@
 import { count, threadCell, type SeriesPages } from '#proxy/process/series.ts';
 import { formatJson } from './access-log-json.ts';
 import { formatText } from './access-log-text.ts';
+import { keepExemplars } from './exemplars.ts';
 import { countError, countFailure } from './failures.ts';
 import type { LogWriter } from './log-writer.ts';
 import type { RequestObserver, RequestRecord } from './record.ts';
@@ -36,6 +37,7 @@ function countAll(record: RequestRecord, series: SeriesPages): void {
   if (record.owner !== '') count(series.handle(record.owner), record);
   if (record.rule !== '') count(series.handle(record.rule), record);
   if (record.pipeline !== '') count(series.handle(record.pipeline), record);
+  if (record.isSampled) keepExemplars(record, series);
   if (record.error !== null) countError(series.errors, record.error);
   for (const note of record.upstreams) {
     const upstream = series.handle(note.upstream);

@@ -1,6 +1,6 @@
 // Which units are counted, and under which names people find them in the metrics.
 
-import type { SeriesFamily } from '#proxy/process/series-table.ts';
+import type { SeriesFamily } from '#proxy/process/series-text.ts';
 import { upstreamReasons } from './failures.ts';
 
 const families = {

@@ -4,8 +4,9 @@ import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { countingFields, upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import { filters } from '#proxy/filters/index.ts';
-import { escapeLabel } from '#proxy/process/metrics.ts';
-import type { EventFamily, SeriesFamily, SeriesTable } from '#proxy/process/series-table.ts';
+import { labelText } from '#proxy/process/exposition.ts';
+import type { Family, SeriesTable } from '#proxy/process/series-table.ts';
+import type { EventFamily, SeriesFamily } from '#proxy/process/series-text.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 
 const families = new Map<string, EventFamily>(
@@ -74,7 +75,7 @@ const noSeries: ReadonlySet<string> = new Set();
 
 interface Counters {
   readonly series: string;
-  readonly family: EventFamily | SeriesFamily;
+  readonly family: Family;
   /** As `SeriesTable.assign()` takes them. */
   readonly labels: string;
 }
@@ -94,7 +95,11 @@ function countersOf(unit: WireUnit): readonly Counters[] {
   const content = (unit.content ?? {}) as Readonly<Record<string, unknown>>;
   if (unit.kind === 'upstream' && countingFields.some((field) => content[field] !== undefined)) {
     return [
-      { series: upstreamEventSeries(unit.name), family: upstreamFamily, labels: textOf({ upstream: labelOf(unit) }) },
+      {
+        series: upstreamEventSeries(unit.name),
+        family: upstreamFamily,
+        labels: labelText({ upstream: labelOf(unit) }),
+      },
     ];
   }
   if (!Array.isArray(content['filters'])) return none;
@@ -111,15 +116,9 @@ function countersOf(unit: WireUnit): readonly Counters[] {
         {
           series: eventSeries(unit.name, name, kind),
           family,
-          labels: textOf({ pipeline: labelOf(unit), filter: name, kind }),
+          labels: labelText({ pipeline: labelOf(unit), filter: name, kind }),
         },
       ];
     },
   );
-}
-
-function textOf(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .map(([label, value]) => `${label}="${escapeLabel(value)}"`)
-    .join(',');
 }

@@ -116,9 +116,7 @@ describe.each([0, 2])('serving with %i data threads', (threads) => {
     await running.runtime.apply({ version: '1', upserts: world(), removes: [] });
     await getMany(running, '/0');
     await getMany(running, '/1');
-    const page: string[] = [];
-    running.series.collect(page);
-    const text = page.join('');
+    const text = [...running.series.collect('prometheus')].join('');
     expect(text).toContain('easegress_http_requests_total{listener="default/127.0.0.1:0",code_class="2xx"} 20\n');
     expect(text).toContain('easegress_http_requests_total{listener="default/127.0.0.1:0",code_class="5xx"} 20\n');
     expect(text).toContain('easegress_route_requests_total{route="web/0",code_class="2xx"} 20\n');

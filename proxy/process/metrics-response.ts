@@ -1,0 +1,50 @@
+// Answers a scrape in the format and encoding that it asks for. The page is streamed, so a large page or a slow scraper
+// holds only a few slices in memory.
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import { constants, createGzip } from 'node:zlib';
+import { contentTypes, type Format } from './exposition.ts';
+import type { Metrics } from './metrics.ts';
+
+/** Rejects if the page cannot be made. If a part was already sent, the response is aborted, so that the scrape fails. */
+export async function sendMetrics(request: IncomingMessage, response: ServerResponse, metrics: Metrics): Promise<void> {
+  const format = formatOf(request.headers.accept ?? '');
+  const isCompressed = qualityOf(request.headers['accept-encoding'] ?? '', /^gzip$/) > 0;
+  const slices = metrics.slices(format);
+  // A failure in the first slice can still be answered with 500.
+  const first = await slices.next();
+  response.writeHead(200, {
+    'content-type': contentTypes[format],
+    vary: 'accept, accept-encoding',
+    ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
+  });
+  if (request.method === 'HEAD') return void response.end();
+  async function* page(): AsyncGenerator<string> {
+    if (first.done !== true) yield first.value;
+    yield* slices;
+  }
+  try {
+    if (isCompressed) await pipeline(page, createGzip({ level: constants.Z_BEST_SPEED }), response);
+    else await pipeline(page, response);
+  } catch (error) {
+    const hasScraperLeft = (error as NodeJS.ErrnoException).code === 'ERR_STREAM_PREMATURE_CLOSE';
+    if (!hasScraperLeft) throw error;
+  }
+}
+
+/** OpenMetrics only for a scraper that names it and likes it at least as much as plain text. */
+function formatOf(accept: string): Format {
+  const open = qualityOf(accept, /^application\/openmetrics-text(?!.*;version="?[2-9])/);
+  return open > 0 && open >= qualityOf(accept, /^text\/plain/) ? 'openmetrics' : 'prometheus';
+}
+
+/** The highest weight among the matching members of a list (RFC 9110 12.4.2); 0 if none matches. */
+function qualityOf(list: string, wanted: RegExp): number {
+  let best = 0;
+  for (const member of list.toLowerCase().replaceAll(/\s/g, '').split(',', 32)) {
+    const [value = '', weight = '1'] = member.split(';q=');
+    if (wanted.test(value)) best = Math.max(best, Number.parseFloat(weight) || 0);
+  }
+  return best;
+}

@@ -1,0 +1,149 @@
+// Writes the request counters as text for /metrics. The functions yield once per name, so that the caller can pause
+// between names. Names without a request are left out: 10,000 idle routes make a short page.
+
+import type { Exemplar } from './exemplars.ts';
+import { escapeLabel, familyHead, numberText, type Format, type MetricHelp } from './exposition.ts';
+import { cell, durationBuckets } from './series.ts';
+
+export interface SeriesFamily {
+  /** `easegress_route`: every name of the family begins with it. */
+  readonly prefix: string;
+  /** Name of the label. */
+  readonly label: string;
+  /** What is counted, for the help text: `answered by the route`. */
+  readonly what: string;
+  /** Whether bytes are counted for it. */
+  readonly bytes: boolean;
+  /** Reasons of failure that are counted for it, in the order of their cells; 11 at most. */
+  readonly failures?: readonly string[];
+  /** Further counters, in the cells after the failures; 19 at most together with them. `labels` is text. */
+  readonly counters?: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
+}
+
+/** Filter events. Each has a cell, so there are at most 40. */
+export interface EventFamily {
+  readonly events: readonly (string | undefined)[];
+  /** Default: `filter`. */
+  readonly of?: keyof typeof eventMetrics;
+}
+
+/** The counters of one name, read when they are asked for. */
+export interface Row {
+  /** The value of the family's label. For other families than a SeriesFamily: all labels as text. */
+  readonly labelValue: string;
+  /** One cell, summed over all threads. */
+  value(index: number): number;
+  exemplar(bucket: number): Exemplar | null;
+}
+
+const eventMetrics = {
+  filter: {
+    name: 'easegress_filter_events_total',
+    help: 'Events counted by filters. The README of each filter lists its events.',
+  },
+  upstream: { name: 'easegress_upstream_events_total', help: 'Events of upstream policies, such as retries.' },
+} as const;
+
+const codeClasses = ['none', '1xx', '2xx', '3xx', '4xx', '5xx'];
+const bounds = [...durationBuckets.map(String), '+Inf'];
+
+export function requestsOf(row: Row): number {
+  let total = 0;
+  for (let index = 0; index < codeClasses.length; index++) total += row.value(cell.code + index);
+  return total;
+}
+
+export function* familyText(family: SeriesFamily, rows: readonly Row[], format: Format): Generator<string> {
+  const { prefix, what, failures = [] } = family;
+  const busy: { readonly row: Row; readonly label: string }[] = [];
+  for (const row of rows) {
+    if (requestsOf(row) > 0) busy.push({ row, label: labelOf(family, row) });
+    yield '';
+  }
+  function* split(metric: MetricHelp, by: string, values: readonly string[], first: number): Generator<string> {
+    yield familyHead(metric, 'counter', format);
+    for (const { row, label } of busy) {
+      let lines = '';
+      for (let index = 0; index < values.length; index++) {
+        const value = row.value(first + index);
+        if (value > 0) lines += `${metric.name}{${label},${by}="${values[index]}"} ${value}\n`;
+      }
+      yield lines;
+    }
+  }
+  function* single(metric: MetricHelp, index: number): Generator<string> {
+    yield familyHead(metric, 'counter', format);
+    for (const { row, label } of busy) yield `${metric.name}{${label}} ${numberText(row.value(index))}\n`;
+  }
+
+  const requests = { name: `${prefix}_requests_total`, help: `Requests ${what}, by class of status code.` };
+  yield* split(requests, 'code_class', codeClasses, cell.code);
+  const name = `${prefix}_request_duration_seconds`;
+  yield familyHead({ name, help: `Duration of requests ${what}.` }, 'histogram', format);
+  for (const { row, label } of busy) yield histogramText(row, { name, label }, format);
+  if (failures.length > 0) {
+    const failed = { name: `${prefix}_failures_total`, help: `Failed requests ${what}, by reason.` };
+    yield* split(failed, 'reason', failures, cell.failure);
+  }
+  if (family.bytes) {
+    yield* single(
+      { name: `${prefix}_received_bytes_total`, help: `Bytes received in requests ${what}.` },
+      cell.bytesIn,
+    );
+    yield* single({ name: `${prefix}_sent_bytes_total`, help: `Bytes sent for requests ${what}.` }, cell.bytesOut);
+  }
+  yield* countersText(family, rows, format);
+}
+
+export function* eventsText(
+  of: keyof typeof eventMetrics,
+  rows: readonly (Row & { readonly family: object | EventFamily })[],
+  format: Format,
+): Generator<string> {
+  const { name } = eventMetrics[of];
+  yield familyHead(eventMetrics[of], 'counter', format);
+  for (const row of rows) {
+    const { family } = row;
+    if (!('events' in family) || (family.of ?? 'filter') !== of) continue;
+    let lines = '';
+    for (const [index, event] of family.events.entries()) {
+      const value = row.value(index);
+      if (value > 0 && event !== undefined)
+        lines += `${name}{${row.labelValue},event="${escapeLabel(event)}"} ${numberText(value)}\n`;
+    }
+    yield lines;
+  }
+}
+
+function histogramText(row: Row, { name, label }: { name: string; label: string }, format: Format): string {
+  const beginning = `${name}_bucket{${label},le="`;
+  let total = 0;
+  let lines = '';
+  for (let bucket = 0; bucket < bounds.length; bucket++) {
+    const requests = row.value(cell.bucket + bucket);
+    total += requests;
+    const exemplar = requests > 0 && format === 'openmetrics' ? row.exemplar(bucket) : null;
+    lines += `${beginning}${bounds[bucket]}"} ${total}${exemplar === null ? '' : exemplarText(exemplar)}\n`;
+  }
+  return `${lines}${name}_sum{${label}} ${numberText(row.value(cell.durationSum))}\n${name}_count{${label}} ${total}\n`;
+}
+
+function exemplarText({ traceId, seconds, time }: Exemplar): string {
+  return ` # {trace_id="${traceId}"} ${numberText(seconds)} ${(time / 1000).toFixed(3)}`;
+}
+
+function* countersText(family: SeriesFamily, rows: readonly Row[], format: Format): Generator<string> {
+  const { counters = [], failures = [] } = family;
+  for (const [index, counter] of counters.entries()) {
+    if (counter.name !== counters[index - 1]?.name) yield familyHead(counter, 'counter', format);
+    const more = counter.labels === undefined ? '' : `,${counter.labels}`;
+    for (const row of rows) {
+      const value = row.value(cell.failure + failures.length + index);
+      yield value > 0 ? `${counter.name}{${labelOf(family, row)}${more}} ${numberText(value)}\n` : '';
+    }
+  }
+}
+
+function labelOf(family: SeriesFamily, row: Row): string {
+  return `${family.label}="${escapeLabel(row.labelValue)}"`;
+}
