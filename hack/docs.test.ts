@@ -54,7 +54,8 @@ describe('the README', () => {
 });
 
 describe('metrics that pages and alerts name', () => {
-  const named = [...pages, 'charts/easegress/templates/metrics.yaml'].flatMap((page) =>
+  const monitoring = readdirSync(path.join(root, 'config/monitoring')).map((name) => `config/monitoring/${name}`);
+  const named = [...pages, ...monitoring].flatMap((page) =>
     [...readFileSync(path.join(root, page), 'utf8').matchAll(/easegress_[a-z_]+/g)].map(([name]) => name),
   );
 
@@ -70,7 +71,8 @@ describe('metrics that pages and alerts name', () => {
       .join('');
     // The names of request metrics consist of a family and a suffix.
     const parts = /^(easegress_[a-z]+)(_[a-z_]+)$/;
-    const isThere = (name: string): boolean => {
+    const isThere = (sample: string): boolean => {
+      const name = sample.replace(/(?<=_seconds)_(bucket|count|sum)$/, '');
       const [, family = '', counted = ''] = parts.exec(name) ?? [];
       return code.includes(`'${name}'`) || (code.includes(`'${family}'`) && code.includes(`${counted}`));
     };

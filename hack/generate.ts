@@ -5,8 +5,10 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
+import { alertRules, chartAlertRules } from './generate/alerts.ts';
 import { checkBundle } from './generate/crd-bundle.ts';
 import { crdYaml } from './generate/crd.ts';
+import { dashboardFiles } from './generate/dashboards.ts';
 import { insertFields } from './generate/filter-readme.ts';
 import { diagnosticsPage, filtersPage, resourcesPage } from './generate/pages.ts';
 import { folderOf } from './generate/names.ts';
@@ -18,6 +20,7 @@ import { valuesSchema } from './generate/values-schema.ts';
 const root = path.join(import.meta.dirname, '..');
 /** Helm reads no files from outside the chart. */
 const chartCrds = 'charts/easegress/files/crds';
+const chartMonitoring = 'charts/easegress/files/monitoring';
 
 /** Path in the tree → its contents. */
 export async function generateAll(): Promise<ReadonlyMap<string, string>> {
@@ -40,6 +43,9 @@ export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   files.set('proxy/contract/DIAGNOSTICS.md', diagnosticsPage());
   files.set('docs/limits.md', limitsPage());
   files.set('docs/nginx-annotations.md', nginxAnnotationsPage());
+  files.set('config/monitoring/alerts.yaml', alertRules()).set(`${chartMonitoring}/alerts.yaml`, chartAlertRules());
+  for (const [name, text] of dashboardFiles())
+    files.set(`config/monitoring/${name}`, text).set(`${chartMonitoring}/${name}`, text);
   return files;
 }
 

@@ -494,14 +494,25 @@ metrics:
     # Relabeling of metrics before they are stored.
     metricRelabelings: []
   prometheusRule:
-    # Create alerts for proxies without an operator, proxies that do not acknowledge, and stalled watches.
+    # Create the alerts of config/monitoring, limited to the namespace of the gateway.
     enabled: false
     # Default: the namespace of the other objects.
     namespace: ''
     # Labels that Prometheus selects it by.
     labels: {}
+    # Names of alerts to leave out.
+    disabled: []
     # Additional rules.
     rules: []
+  dashboards:
+    # Create a ConfigMap with the Grafana dashboards, labelled `grafana_dashboard: '1'` for Grafana's sidecar.
+    enabled: false
+    # Default: the namespace of the other objects.
+    namespace: ''
+    # Additional labels, if the sidecar looks for others.
+    labels: {}
+    # Annotations, such as the one that names a folder in Grafana.
+    annotations: {}
 test:
   # Resource requests and limits of the Pod for `helm test`.
   resources:

@@ -87,6 +87,11 @@ const combinations: readonly (readonly [title: string, values: Values, remedy: s
     { publish: { from: 'service' }, proxy: { service: { enabled: false }, hostPort: { enabled: true } } },
     'use publish.addresses or publish.from=nodes',
   ],
+  [
+    'an alert that does not exist',
+    { metrics: { prometheusRule: { enabled: true, disabled: ['Slow'] } } },
+    'no alert "Slow"',
+  ],
   ['a monitor of nothing', { metrics: { serviceMonitor: { enabled: true } } }, 'metrics.enabled=true'],
   ['rights for everybody', { operator: { serviceAccount: { create: false } } }, 'set operator.serviceAccount.name'],
   [

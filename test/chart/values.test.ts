@@ -45,6 +45,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'proxy.allowUpstreams': ['10.0.0.0/8'],
   'proxy.clusterNetworks': ['2001:db8::/32'],
   'proxy.stateSizeLimit': '64Mi',
+  'metrics.prometheusRule.disabled': ['EasegressRouteSlow'],
   'metrics.serviceMonitor.interval': '1m',
   'metrics.serviceMonitor.scrapeTimeout': '5s',
   extraObjects: [{ kind: 'ConfigMap' }],

@@ -49,38 +49,33 @@ spec:
   groups:
     - name: {{ include "easegress.fullname" $ }}
       rules:
-        - alert: EasegressProxyStale
-          expr: max by (namespace, pod) (easegress_proxy_stale{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
-          for: 10m
-          labels: { severity: warning }
-          annotations: { summary: 'A proxy serves the configuration from its disk because no operator has responded.' }
-        - alert: EasegressProxyOutdated
-          expr: max by (namespace, pod) (easegress_proxy_snapshot_age_seconds{namespace={{ include "easegress.namespace" $ | quote }}}) > 600
-          for: 5m
-          labels: { severity: warning }
-          annotations: { summary: 'No operator has confirmed the configuration of a proxy for ten minutes, so it may be outdated.' }
-        - alert: EasegressProxyQuarantined
-          expr: max by (namespace) (easegress_operator_sessions_quarantined{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
-          for: 5m
-          labels: { severity: warning }
-          annotations: { summary: 'A proxy does not acknowledge configuration changes. See the Events of its Pod.' }
-        - alert: EasegressProxyStateBehind
-          expr: max by (namespace, pod) (easegress_proxy_state_behind{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
-          for: 10m
-          labels: { severity: warning }
-          annotations: { summary: 'A proxy cannot save its configuration. If it restarts without an operator, it will serve an older one.' }
-        - alert: EasegressNoLeader
-          expr: sum by (namespace) (easegress_operator_leader{namespace={{ include "easegress.namespace" $ | quote }}}) == 0
-          for: 5m
-          labels: { severity: warning }
-          annotations: { summary: 'No replica of the operator is the leader, so no status is written.' }
-        - alert: EasegressWatchStalled
-          expr: max by (namespace, pod) (easegress_operator_watches_stalled{namespace={{ include "easegress.namespace" $ | quote }}}) > 0
-          for: 5m
-          labels: { severity: warning }
-          annotations: { summary: 'A watch of an operator on the API server has stalled, so its objects may be outdated.' }
+        {{- $disabled := .prometheusRule.disabled | default list }}
+        {{- $file := $.Files.Get "files/monitoring/alerts.yaml" | replace "NAMESPACE" (include "easegress.namespace" $) | fromYaml }}
+        {{- $names := list }}
+        {{- range (first $file.groups).rules }}
+        {{- $names = append $names .alert }}
+        {{- if not (has .alert $disabled) }}
+        {{- toYaml (list .) | nindent 8 }}
+        {{- end }}
+        {{- end }}
+        {{- range $disabled }}
+        {{- if not (has . $names) }}
+        {{- fail (printf "metrics.prometheusRule.disabled: there is no alert %q; use one of %s" . (join ", " $names)) }}
+        {{- end }}
+        {{- end }}
         {{- with .prometheusRule.rules }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+{{- end }}
+{{- if (.dashboards).enabled }}
+{{- $labels := merge (dict) (.dashboards.labels | default dict) (dict "grafana_dashboard" "1") }}
+{{- $name := printf "%s-dashboards" (include "easegress.fullname" $) }}
+{{- $namespace := .dashboards.namespace | default (include "easegress.namespace" $) }}
+---
+apiVersion: v1
+kind: ConfigMap
+{{ include "easegress.metadata" (dict "root" $ "component" "metrics" "name" $name "namespace" $namespace "labels" $labels "annotations" .dashboards.annotations) }}
+data:
+  {{- ($.Files.Glob "files/monitoring/*.json").AsConfig | nindent 2 }}
 {{- end }}
 {{- end }}

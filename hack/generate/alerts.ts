@@ -1,0 +1,202 @@
+// The alert rules, once as a rule file for any Prometheus and once for the chart's PrometheusRule, which only looks at
+// the namespace of its release. test/observability makes each of them fire in Prometheus.
+
+interface Alert {
+  readonly alert: string;
+  /** Every metric has braces, into which the chart's copy gets its namespace. */
+  readonly expr: string;
+  readonly for: string;
+  readonly severity: 'warning' | 'critical';
+  readonly summary: string;
+  /** What to do. */
+  readonly description: string;
+}
+
+const pod = 'namespace, pod, instance';
+const aboutPod = '{{ or $labels.pod $labels.instance }}';
+
+/** The share of 5xx responses is above 5 %, with at least one request in ten seconds. */
+function failing(metric: string, label: string): string {
+  const rate = (selector: string): string => `sum by (namespace, job, ${label}) (rate(${metric}{${selector}}[5m]))`;
+  return `${rate('code_class="5xx"')} / (${rate('')} > 0.1) > 0.05`;
+}
+
+const alerts: readonly Alert[] = [
+  {
+    alert: 'EasegressRouteFailing',
+    expr: failing('easegress_route_requests_total', 'route'),
+    for: '5m',
+    severity: 'critical',
+    summary: 'More than 5 % of the requests of a route get a 5xx response.',
+    description:
+      'Route {{ $labels.route }} fails {{ $value | humanizePercentage }} of its requests. The console shows the last failures with their cause.',
+  },
+  {
+    alert: 'EasegressRouteSlow',
+    expr:
+      '1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m])) / ' +
+      '(sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_count{}[5m])) > 1) > 0.1',
+    for: '15m',
+    severity: 'warning',
+    summary: 'More than 10 % of the requests of a busy route take over 2.5 seconds.',
+    description:
+      'Route {{ $labels.route }} is slow for {{ $value | humanizePercentage }} of its requests. Compare it with the duration of its upstream. Silence this alert for routes with streams or downloads.',
+  },
+  {
+    alert: 'EasegressUpstreamFailing',
+    expr:
+      'sum by (namespace, job, upstream) (rate(easegress_upstream_failures_total{}[5m])) / ' +
+      '(sum by (namespace, job, upstream) (rate(easegress_upstream_requests_total{}[5m])) > 0.1) > 0.05',
+    for: '5m',
+    severity: 'warning',
+    summary: 'More than 5 % of the calls of an upstream get no complete response.',
+    description:
+      'Upstream {{ $labels.upstream }} fails {{ $value | humanizePercentage }} of its calls. The label reason of easegress_upstream_failures_total says why.',
+  },
+  {
+    alert: 'EasegressBreakerOpen',
+    expr: 'count by (namespace, job, upstream) (easegress_upstream_breaker_state{} > 0)',
+    for: '5m',
+    severity: 'warning',
+    summary: 'A circuit breaker does not close again.',
+    description: '{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers.',
+  },
+  {
+    alert: 'EasegressCertificateExpiring',
+    expr: 'min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{}) < 7 * 86400',
+    for: '15m',
+    severity: 'warning',
+    summary: 'A certificate expires within seven days, or has expired.',
+    description: 'Renew certificate {{ $labels.certificate }}. Time left: {{ $value | humanizeDuration }}.',
+  },
+  {
+    alert: 'EasegressDown',
+    // The second half selects the targets that are gateways, whatever their job is called.
+    expr: 'up{} == 0 and last_over_time(easegress_metrics_failed_total{}[1d])',
+    for: '5m',
+    severity: 'critical',
+    summary: 'Prometheus cannot scrape a proxy or an operator.',
+    description: `${aboutPod} does not answer on its admin port. Check that it runs, and that network policies admit Prometheus.`,
+  },
+  {
+    alert: 'EasegressProxyBusy',
+    expr: `avg by (${pod}) (rate(easegress_proxy_thread_busy_seconds_total{}[5m])) > 0.9`,
+    for: '10m',
+    severity: 'warning',
+    summary: 'The data threads of a proxy are more than 90 % busy.',
+    description: `Requests wait for the CPU in ${aboutPod}. Add proxies, or give them more CPUs.`,
+  },
+  {
+    alert: 'EasegressProxyShedding',
+    expr: `sum by (${pod}, what) (rate(easegress_shed_total{}[5m])) > 0.1`,
+    for: '5m',
+    severity: 'warning',
+    summary: 'A proxy refuses requests to protect its memory.',
+    description: `${aboutPod} sheds load ({{ $labels.what }}). Add proxies, or raise their memory limit.`,
+  },
+  {
+    alert: 'EasegressThreadCrashed',
+    expr: `max by (${pod}) (increase(easegress_proxy_thread_restarts_total{}[15m])) > 0`,
+    for: '0m',
+    severity: 'warning',
+    summary: 'A data thread has crashed, and its connections were lost.',
+    description: `The log of ${aboutPod} has the error.`,
+  },
+  {
+    alert: 'EasegressAccessLogDropping',
+    expr: `max by (${pod}) (rate(easegress_access_log_lines_dropped_total{}[5m])) > 0`,
+    for: '10m',
+    severity: 'warning',
+    summary: 'A proxy drops lines of its access log.',
+    description: `${aboutPod} cannot write its access log fast enough. Check the disk, or the program that reads the log.`,
+  },
+  {
+    alert: 'EasegressMetricsIncomplete',
+    expr: `max by (${pod}) (easegress_metrics_names_refused{}) > 0`,
+    for: '15m',
+    severity: 'warning',
+    summary: 'Some routes have no metrics, so their alerts cannot fire.',
+    description: `Raise --max-series of ${aboutPod} by at least {{ $value }}.`,
+  },
+  {
+    alert: 'EasegressConfigurationRejected',
+    expr: `max by (${pod}) (easegress_proxy_rejected_units{}) > 0`,
+    for: '10m',
+    severity: 'warning',
+    summary: 'A proxy cannot apply a part of its configuration.',
+    description: `${aboutPod} serves an older version of it, or 503. easegress status names the objects.`,
+  },
+  {
+    alert: 'EasegressProxyStale',
+    expr: `max by (${pod}) (easegress_proxy_stale{}) > 0`,
+    for: '10m',
+    severity: 'warning',
+    summary: 'A proxy serves the configuration from its disk because no operator has responded.',
+    description: `Check that an operator runs, and that ${aboutPod} can reach it.`,
+  },
+  {
+    alert: 'EasegressProxyOutdated',
+    expr: `max by (${pod}) (easegress_proxy_snapshot_age_seconds{}) > 600`,
+    for: '5m',
+    severity: 'warning',
+    summary: 'No operator has confirmed the configuration of a proxy for ten minutes, so it may be outdated.',
+    description: `Check that an operator runs, and that ${aboutPod} can reach it.`,
+  },
+  {
+    alert: 'EasegressProxyQuarantined',
+    expr: 'max by (namespace) (easegress_operator_sessions_quarantined{}) > 0',
+    for: '5m',
+    severity: 'warning',
+    summary: 'A proxy does not acknowledge configuration changes. See the Events of its Pod.',
+    description: '{{ $value }} proxies may serve an outdated configuration.',
+  },
+  {
+    alert: 'EasegressProxyStateBehind',
+    expr: `max by (${pod}) (easegress_proxy_state_behind{}) > 0`,
+    for: '10m',
+    severity: 'warning',
+    summary: 'A proxy cannot save its configuration. If it restarts without an operator, it will serve an older one.',
+    description: `Check the space in the state folder of ${aboutPod}.`,
+  },
+  {
+    alert: 'EasegressNoLeader',
+    expr: 'sum by (namespace) (easegress_operator_leader{}) == 0',
+    for: '5m',
+    severity: 'warning',
+    summary: 'No replica of the operator is the leader, so no status is written.',
+    description: 'Check that the operators can reach the API server and update their Lease.',
+  },
+  {
+    alert: 'EasegressWatchStalled',
+    expr: `max by (${pod}) (easegress_operator_watches_stalled{}) > 0`,
+    for: '5m',
+    severity: 'warning',
+    summary: 'A watch of an operator on the API server has stalled, so its objects may be outdated.',
+    description: `The log of ${aboutPod} names the kind of object.`,
+  },
+];
+
+const mark = '# Generated by `npm run generate` from hack/generate/alerts.ts.';
+
+export function alertRules(): string {
+  return `${mark}\ngroups:\n  - name: easegress\n    rules:\n${rulesText((expr) => expr.replaceAll('{}', ''))}`;
+}
+
+/** The chart replaces the word NAMESPACE. */
+export function chartAlertRules(): string {
+  const scoped = (expr: string): string => expr.replaceAll('{', '{namespace="NAMESPACE",').replaceAll(',}', '}');
+  return `${mark}\ngroups:\n  - name: easegress\n    rules:\n${rulesText(scoped)}`;
+}
+
+function rulesText(scoped: (expr: string) => string): string {
+  const lines = alerts.flatMap(({ alert, expr, for: lasting, severity, summary, description }) => [
+    `- alert: ${alert}`,
+    `  expr: ${scoped(expr)}`,
+    `  for: ${lasting}`,
+    `  labels: { severity: ${severity} }`,
+    '  annotations:',
+    `    summary: ${JSON.stringify(summary)}`,
+    `    description: ${JSON.stringify(description)}`,
+  ]);
+  return lines.map((line) => `      ${line}\n`).join('');
+}

@@ -1,0 +1,90 @@
+// Each alert fires on series that show its trouble, and stays silent on healthy ones. promtool runs Prometheus's own
+// rule engine on a simulated clock, so that half an hour takes no time.
+
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { monitoringFolder, prometheusProgram } from './prometheus-server.ts';
+
+/** `a+b`: starts at a and grows by b each minute. One text holds in both cases; two are for trouble and health. */
+type Values = string | readonly [trouble: string, healthy: string];
+
+const flag: Values = ['1+0', '0+0'];
+
+const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
+  EasegressRouteFailing: {
+    'easegress_route_requests_total{route="a",code_class="2xx"}': '0+100',
+    'easegress_route_requests_total{route="a",code_class="5xx"}': ['0+6', '0+5'],
+    'easegress_route_requests_total{route="quiet",code_class="5xx"}': '0+1',
+  },
+  EasegressRouteSlow: {
+    'easegress_route_request_duration_seconds_count{route="a"}': '0+100',
+    'easegress_route_request_duration_seconds_bucket{route="a",le="2.5"}': ['0+89', '0+91'],
+  },
+  EasegressUpstreamFailing: {
+    'easegress_upstream_requests_total{upstream="a",code_class="2xx"}': '0+100',
+    'easegress_upstream_failures_total{upstream="a",reason="UpstreamTimeout"}': ['0+6', '0+4'],
+  },
+  EasegressBreakerOpen: { 'easegress_upstream_breaker_state{upstream="a"}': flag },
+  EasegressCertificateExpiring: { 'easegress_certificate_expiry_seconds{certificate="a"}': ['600000-60', '700000-60'] },
+  EasegressDown: {
+    'up{instance="a"}': ['0+0', '1+0'],
+    'easegress_metrics_failed_total{instance="a"}': '0 0 stale',
+    'up{instance="another program"}': '0+0',
+  },
+  EasegressProxyBusy: { 'easegress_proxy_thread_busy_seconds_total{thread="0"}': ['0+57', '0+50'] },
+  EasegressProxyShedding: { 'easegress_shed_total{what="request"}': ['0+10', '5+0'] },
+  EasegressThreadCrashed: { easegress_proxy_thread_restarts_total: ['0+0x24 1+0x5', '1+0'] },
+  EasegressAccessLogDropping: { easegress_access_log_lines_dropped_total: ['0+1', '9+0'] },
+  EasegressMetricsIncomplete: { easegress_metrics_names_refused: flag },
+  EasegressConfigurationRejected: { easegress_proxy_rejected_units: flag },
+  EasegressProxyStale: { easegress_proxy_stale: flag },
+  EasegressProxyOutdated: { easegress_proxy_snapshot_age_seconds: ['0+60', '30+0'] },
+  EasegressProxyQuarantined: { easegress_operator_sessions_quarantined: flag },
+  EasegressProxyStateBehind: { easegress_proxy_state_behind: flag },
+  EasegressNoLeader: {
+    'easegress_operator_leader{pod="a"}': '0+0',
+    'easegress_operator_leader{pod="b"}': ['0+0', '1+0'],
+  },
+  EasegressWatchStalled: { easegress_operator_watches_stalled: flag },
+};
+
+const rules = path.join(monitoringFolder, 'alerts.yaml');
+
+function promtoolCase(alert: string, isTrouble: boolean): object {
+  const input = Object.entries(cases[alert] ?? {}).map(([series, stated]) => {
+    const values = typeof stated === 'string' ? stated : stated[isTrouble ? 0 : 1];
+    return { series, values: values.includes(' ') ? values : `${values}x30` };
+  });
+  const firing = isTrouble ? [{ labels: `{alertname="${alert}"}`, value: 1 }] : [];
+  const expr = 'count by (alertname) (ALERTS{alertstate="firing"})';
+  return {
+    name: `${alert}, ${isTrouble ? 'trouble' : 'healthy'}`,
+    interval: '1m',
+    input_series: input,
+    promql_expr_test: [{ expr, eval_time: '30m', exp_samples: firing }],
+  };
+}
+
+describe('the alerts', () => {
+  const names = readFileSync(rules, 'utf8').match(/(?<=- alert: )\w+/g) ?? [];
+
+  it('fire for their own trouble only', () => {
+    const dir = mkdtempSync(path.join(tmpdir(), 'easegress-alerts-'));
+    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const tests = names.flatMap((alert) => [promtoolCase(alert, true), promtoolCase(alert, false)]);
+    const file = path.join(dir, 'cases.yaml');
+    writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '1m', tests }));
+    const run = spawnSync(prometheusProgram('promtool'), ['test', 'rules', file], { encoding: 'utf8' });
+    expect(run.stdout + run.stderr).toContain('SUCCESS');
+    expect(names).toEqual(Object.keys(cases));
+  });
+
+  it('are valid rules in the chart too', () => {
+    const file = path.join(monitoringFolder, '../../charts/easegress/files/monitoring/alerts.yaml');
+    const run = spawnSync(prometheusProgram('promtool'), ['check', 'rules', file], { encoding: 'utf8' });
+    expect(run.stdout + run.stderr).toContain(`SUCCESS: ${names.length} rules found`);
+  });
+});
