@@ -134,6 +134,10 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   // Sends spans and log records to collectors.
   'proxy/otlp': { rooms: ['proxy/upstream/outbound.ts', ...contract] },
+  // Rates, percentiles and history of the traffic, for the question `traffic`.
+  'proxy/figures': {
+    rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', 'proxy/records/record.ts', ...contract],
+  },
   // Access log and request metrics.
   'proxy/records': { rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', ...contract] },
   // Data threads, their messages to and from the main thread, and their shared memory.
@@ -154,6 +158,7 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: [
       'proxy/cache',
       'proxy/exchange',
+      'proxy/figures',
       'proxy/filters/index.ts',
       'proxy/http',
       'proxy/listeners',

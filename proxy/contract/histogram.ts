@@ -38,7 +38,7 @@ export function* bucketsOf(histogram: Histogram): Generator<[bucket: number, cou
 const scratch = new Float64Array(bucketCount);
 
 /** `fill` adds to the counts by bucket, and must not keep them. */
-export function histogramOf(fill: (counts: Float64Array) => void): Histogram {
+export function histogramOf(fill: (counts: Float64Array) => void): number[] {
   fill(scratch.fill(0));
   const histogram: number[] = [];
   let previous = 0;
@@ -51,7 +51,7 @@ export function histogramOf(fill: (counts: Float64Array) => void): Histogram {
   return histogram;
 }
 
-export function mergeHistograms(histograms: readonly Histogram[]): Histogram {
+export function mergeHistograms(histograms: readonly Histogram[]): number[] {
   return histogramOf((counts) => {
     for (const histogram of histograms)
       for (const [bucket, count] of bucketsOf(histogram)) counts[bucket] = (counts[bucket] as number) + count;

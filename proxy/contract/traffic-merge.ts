@@ -29,10 +29,15 @@ export async function gatherTraffic(ask: AskSources, query: FullQuery): Promise<
   const all = sumOf(answers);
   const rows = bestRows(all.rows, query);
   const isCut = all.isCut || rows.length < all.rows.length;
-  if (answers.length < 2 || !all.isCut) return { rows, isCut, isPartial: all.isPartial };
-  const names = rows.map(({ unit, part }) => figureId(unit, part));
-  const exact = await gatherByName(ask, query, names);
-  return { rows: bestRows(exact.rows, query), isCut, isPartial: all.isPartial || exact.isPartial };
+  const sent = answers.map((answer) => new Set(answer.rows.map(idOf)));
+  const doubtful = new Set(rows.map(idOf).filter((id) => sent.some((ids) => !ids.has(id))));
+  const again = await gatherByName(ask, query, [...doubtful]);
+  const exact = new Map(again.rows.map((row) => [idOf(row), row]));
+  const best = bestRows(
+    rows.map((row) => exact.get(idOf(row)) ?? row),
+    query,
+  );
+  return { rows: best, isCut, isPartial: all.isPartial || again.isPartial };
 }
 
 async function gatherByName(ask: AskSources, query: FullQuery, names: readonly string[]): Promise<TrafficAnswer> {
@@ -57,8 +62,8 @@ function sumOf(answers: readonly TrafficAnswer[]): TrafficAnswer {
 }
 
 /** Adds up the rows that have the same id. */
-export function mergeRows(rows: readonly TrafficRow[]): TrafficRow[] {
-  const byId = Map.groupBy(rows, ({ unit, part }) => figureId(unit, part));
+function mergeRows(rows: readonly TrafficRow[]): TrafficRow[] {
+  const byId = Map.groupBy(rows, idOf);
   return [...byId.values()].flatMap((same) => sumRows(same) ?? []);
 }
 
@@ -75,6 +80,7 @@ export function sumRows(rows: readonly TrafficRow[]): TrafficRow | null {
   }
   return {
     ...first,
+    pipeline: rows.find(({ pipeline }) => pipeline !== '')?.pipeline ?? '',
     rates: [...rates],
     totals: {
       requests: total('requests'),

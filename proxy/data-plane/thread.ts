@@ -5,6 +5,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import type { CacheMemory } from '#proxy/cache/memory.ts';
 import { CacheStore } from '#proxy/cache/store.ts';
+import { openFigures } from '#proxy/figures/open-figures.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
@@ -92,7 +93,8 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const cache = new CacheStore(start.cache, start.index);
   const tables = new TableRequests(answer);
   const writer = openLog(start.accessLog, series, log);
-  const observer = createObserver(series, writer, start.accessLogFormat);
+  const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
+  const observer = createObserver(series, writer, start.accessLogFormat, [figures.counter]);
   const clock = { now: () => performance.now(), timer: runLater };
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
@@ -182,6 +184,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       trimHeap();
     },
     takeTable: (id, table) => tables.take(id, table),
+    answers: { traffic: figures.answer },
     reopenLog: () => writer?.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);

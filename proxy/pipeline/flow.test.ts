@@ -131,6 +131,7 @@ describe('a flow', () => {
     expect(ctx.traces).toEqual([
       {
         pipeline: 'line',
+        unit: 'pipeline/default/line',
         steps: ['a', 'b', 'c'].map((node) => ({ node, result: '', durationMs: 0 })),
       },
     ]);

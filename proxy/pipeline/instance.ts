@@ -69,7 +69,7 @@ export class PipelineInstance implements RunningFlow {
     ctx.enterFlow(this);
     ctx.flowDone = done;
     ctx.steps = [];
-    ctx.traces.push({ pipeline: this.title, steps: ctx.steps });
+    ctx.traces.push({ pipeline: this.title, unit: this.name, steps: ctx.steps });
     ctx.nodeStartedAt = this.now();
     this.walk(ctx, 0);
   }

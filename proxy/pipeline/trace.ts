@@ -11,5 +11,7 @@ export interface TraceStep {
 export interface PipelineTrace {
   /** Title of the pipeline. */
   readonly pipeline: string;
+  /** Name of its unit. */
+  readonly unit: string;
   readonly steps: TraceStep[];
 }

@@ -46,6 +46,8 @@ export const threadCell = {
   shedOfAddress: 11,
   shedGreedy: 12,
   idleConnections: 13,
+  figureBytes: 36,
+  figuresDropped: 37,
 } as const;
 
 /** Why the gateway ended a tunnel. */
@@ -148,6 +150,10 @@ export class SeriesPages {
   exemplar(name: string, exemplar: Exemplar): void {
     const handle = this.handles.get(name);
     if (handle !== undefined) this.exemplars.write(handle.slot, bucketOf(exemplar.seconds), exemplar);
+  }
+
+  has(name: string): boolean {
+    return this.handles.has(name);
   }
 
   assign(name: string, slot: number): void {

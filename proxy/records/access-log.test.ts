@@ -44,6 +44,7 @@ function record(facts: Partial<RequestRecord> = {}): RequestRecord {
 
 const trace = {
   pipeline: 'line',
+  unit: 'pipeline/default/line',
   steps: [
     { node: 'add', result: '', durationMs: 0.002 },
     { node: 'send', result: 'clientError', durationMs: 11.84 },
@@ -69,7 +70,7 @@ describe('a line of text', () => {
 
   it('joins several pipelines, upstreams, tags and the cause', () => {
     const facts: Partial<RequestRecord> = {
-      traces: [{ pipeline: 'before', steps: [] }, trace],
+      traces: [{ pipeline: 'before', unit: '', steps: [] }, trace],
       tags: ['one', 'two'],
       upstreams: [
         {
@@ -218,7 +219,7 @@ describe('nobody can forge a line', () => {
     error: 'Internal',
     errorLayer: 'internal',
     requestHeaders: HeaderList.of([evil, evil]),
-    traces: [{ pipeline: evil, steps: [{ node: evil, result: evil, durationMs: 1 }] }],
+    traces: [{ pipeline: evil, unit: '', steps: [{ node: evil, result: evil, durationMs: 1 }] }],
     upstreams: [{ upstream: evil, title: evil, endpoint: evil, status: 0, durationMs: 1, error: null }],
   };
   const everything =

@@ -7,15 +7,21 @@ import { formatText } from './access-log-text.ts';
 import { keepExemplars } from './exemplars.ts';
 import { countError, countFailure } from './failures.ts';
 import type { LogWriter } from './log-writer.ts';
-import type { RequestObserver, RequestRecord } from './record.ts';
+import { answeringCall, type RequestObserver, type RequestRecord } from './record.ts';
 
 /** `logged` = JSON, because JSON logs share the stream, but text for servers that state a format of their own. */
 export type AccessLogFormat = 'text' | 'json' | 'logged';
 
-export function createObserver(series: SeriesPages, log: LogWriter | null, format: AccessLogFormat): RequestObserver {
+export function createObserver(
+  series: SeriesPages,
+  log: LogWriter | null,
+  format: AccessLogFormat,
+  others: readonly RequestObserver[] = [],
+): RequestObserver {
   return {
     done(record) {
       countAll(record, series);
+      for (const other of others) other.done(record);
       if (log === null || record.isLogged === false) return;
       const asJson = format === 'json' || (format === 'logged' && record.accessLogFormat === '');
       log.line(asJson ? formatJson(record) : formatText(record, record.accessLogFormat));
@@ -42,11 +48,12 @@ function countAll(record: RequestRecord, series: SeriesPages): void {
   for (const note of record.upstreams) {
     const upstream = series.handle(note.upstream);
     if (note.error !== null) countFailure(upstream, note.error);
+    const hasAnswered = note === answeringCall(record);
     count(upstream, {
       status: note.status,
       durationMs: note.durationMs,
-      bytesIn: 0,
-      bytesOut: 0,
+      bytesIn: hasAnswered ? record.bytesIn : 0,
+      bytesOut: hasAnswered ? record.bytesOut : 0,
     });
   }
 }

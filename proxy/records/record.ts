@@ -61,6 +61,12 @@ export interface RequestRecord {
   upstreams: readonly UpstreamNote[];
 }
 
+/** The call of an upstream whose response the client got, if any. The bytes of the request count for its pool. */
+export function answeringCall({ upstreams, status }: RequestRecord): UpstreamNote | null {
+  const last = upstreams.at(-1);
+  return last !== undefined && last.error === null && last.status === status ? last : null;
+}
+
 export interface RequestObserver {
   done(record: RequestRecord): void;
 }

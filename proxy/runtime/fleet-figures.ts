@@ -1,15 +1,22 @@
 // What a proxy lets its fleet know of its load and its live states.
 
+import { trafficQuestion } from '#proxy/contract/traffic.ts';
 import { listenerFamily, labelOf } from '#proxy/records/series-names.ts';
 import type { SeriesTable } from '#proxy/process/series-table.ts';
 import { LastMinute } from './last-minute.ts';
 import type { Runtime } from './runtime.ts';
+import { trafficOf } from './traffic.ts';
 
-export function shareFigures({ fleet, memory, states }: Runtime, series: SeriesTable, now: () => number): void {
+export function shareFigures(
+  { fleet, memory, states, threads }: Runtime,
+  series: SeriesTable,
+  now: () => number,
+): void {
   const requests = new LastMinute(() => series.requests(listenerFamily), now);
   fleet.reports('requests', () => requests.growth());
   fleet.reports('states', () => states.part());
   fleet.answersTo('states', () => states.part());
+  fleet.answersTo(trafficQuestion, (input) => trafficOf(threads, input));
   fleet.answersTo('figures', () => ({
     requests: requests.growth(),
     connections: Object.fromEntries(

@@ -48,6 +48,17 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
     { name: 'easegress_upstream_breaker_state', help: 'State of the circuit breaker: 0 closed, 1 open, 2 half-open.' },
     () => runtime.breakers.samples(),
   );
+  metrics.gauge(
+    { name: 'easegress_figures_memory_bytes', help: 'Estimated memory for the figures of `top` and the console.' },
+    () => series.threadTotal(threadCell.figureBytes),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_figures_dropped_total',
+      help: 'Times that the figures of a route, filter or server were dropped or not kept for lack of memory.',
+    },
+    () => series.threadTotal(threadCell.figuresDropped),
+  );
   metrics.gauge({ name: 'easegress_upstream_idle_connections', help: 'Idle connections to upstream servers.' }, () =>
     series.threadTotal(threadCell.idleConnections),
   );

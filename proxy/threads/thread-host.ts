@@ -98,7 +98,9 @@ export function hostDataPlane(
         return;
       case 'ask':
         // The main thread has validated the input for this question.
-        answer({ type: 'answer', id: message.id, value: plane.answers?.[message.question]?.(message.input as never) });
+        Promise.resolve(plane.answers?.[message.question]?.(message.input as never))
+          .then((value) => answer({ type: 'answer', id: message.id, value }))
+          .catch(failed);
         return;
       case 'crash':
         throw new Error('the thread was asked to crash');

@@ -1,0 +1,164 @@
+// The meters of one data thread. A meter exists from its first request until 15 minutes after its last, so idle routes
+// cost nothing, and removed ones need no notice. Memory has a budget: near it, the quietest meters are dropped.
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { column, historySteps, stepSeconds } from '#proxy/contract/traffic.ts';
+import { Meter, type MeterName } from './meter.ts';
+
+export interface MeterTableKit {
+  /** Monotonic milliseconds. The time of day is never used, so setting the clock changes no figure. */
+  readonly now: () => number;
+  readonly timer: (ms: number, run: () => void) => unknown;
+  readonly budgetBytes: number;
+  /** Gets the memory in use, and the number of meters that were dropped or refused since the last call. */
+  readonly counted: (bytes: number, dropped: number) => void;
+}
+
+/** The meters of one unit. */
+interface Entry {
+  own: Meter | null;
+  parts: Map<string, Meter> | null;
+}
+
+/** What a meter is charged until the next sweep measures it. */
+const newMeterBytes = 900;
+/** Work on so many meters delays requests by about a millisecond. */
+const metersPerTurn = 1_000;
+
+export class MeterTable {
+  private readonly kit: MeterTableKit;
+  private readonly entries = new Map<string, Entry>();
+  private readonly startedAt: number;
+  private bytes = 0;
+  private dropped = 0;
+  private lastLoss = Number.NEGATIVE_INFINITY;
+  private isSweepDue = false;
+
+  constructor(kit: MeterTableKit) {
+    this.kit = kit;
+    this.startedAt = kit.now();
+    kit.counted(0, 0);
+  }
+
+  /** In steps, with a fraction. */
+  now(): number {
+    return (this.kit.now() - this.startedAt) / (stepSeconds * 1000);
+  }
+
+  /** Some requests of the last 15 minutes are missing for lack of memory. */
+  get isPartial(): boolean {
+    return this.now() - this.lastLoss <= historySteps;
+  }
+
+  /** For a route, the first of its siblings. */
+  find(unit: string, part: string): Meter | null {
+    const entry = this.entries.get(unit);
+    if (entry === undefined) return null;
+    return part === '' ? entry.own : (entry.parts?.get(part) ?? null);
+  }
+
+  /** Null if there is no room. Listeners are always counted, because the totals of the proxy come from them. */
+  create(name: MeterName, step: number): Meter | null {
+    if (!this.isSweepDue) this.scheduleSweep();
+    if (this.bytes >= this.kit.budgetBytes && name.kind !== 'listener') {
+      this.noteLoss(step);
+      return null;
+    }
+    this.bytes += newMeterBytes;
+    const meter = new Meter(name, step);
+    meter.sibling = this.find(name.unit, name.part);
+    this.setFirst(name, meter);
+    return meter;
+  }
+
+  /** Does nothing if the meter is gone already. */
+  remove(meter: Meter): void {
+    const first = this.find(meter.name.unit, meter.name.part);
+    if (first === meter) return this.setFirst(meter.name, meter.sibling);
+    for (let before = first; before !== null; before = before.sibling)
+      if (before.sibling === meter) before.sibling = meter.sibling;
+  }
+
+  /** Visits all meters, and lets the thread serve requests in between. */
+  async visit(visitor: (meter: Meter, now: number) => void): Promise<void> {
+    let now = this.now();
+    let visited = 0;
+    for (const { own, parts } of this.entries.values()) {
+      if (own !== null) visitor(own, now);
+      visited++;
+      for (const first of parts?.values() ?? []) {
+        for (let meter: Meter | null = first; meter !== null; meter = meter.sibling, visited++) visitor(meter, now);
+      }
+      if (visited < metersPerTurn) continue;
+      visited = 0;
+      await nextTurn();
+      now = this.now();
+    }
+  }
+
+  /** Frees what is too old, and measures the rest. Runs every step while there are meters. */
+  async sweep(): Promise<void> {
+    const before = this.bytes;
+    let bytes = 0;
+    await this.visit((meter, now) => {
+      if (Math.floor(now) - meter.step > historySteps) return this.remove(meter);
+      meter.expire(now);
+      bytes += meter.bytes;
+    });
+    // Meters that were made meanwhile may count twice until the next sweep.
+    this.bytes += bytes - before;
+    if (this.bytes > this.kit.budgetBytes * 0.95) await this.dropQuietest();
+    this.kit.counted(this.bytes, this.dropped);
+    this.dropped = 0;
+  }
+
+  /** Leaves room, so that a route which becomes busy gets a meter. */
+  private async dropQuietest(): Promise<void> {
+    // Classes of rates, a power of two each, avoid sorting all meters in one turn.
+    const classes = new Map<number, number>();
+    await this.visit((meter, now) => {
+      const rank = rankOf(meter, now);
+      classes.set(rank, (classes.get(rank) ?? 0) + meter.bytes);
+    });
+    const goal = this.kit.budgetBytes * 0.85;
+    let excess = this.bytes - goal;
+    const ranks = [...classes.keys()].toSorted((a, b) => a - b);
+    const last = ranks.find((rank) => (excess -= classes.get(rank) ?? 0) <= 0) ?? Number.POSITIVE_INFINITY;
+    for (const highest of [last - 1, last]) {
+      await this.visit((meter, now) => {
+        if (this.bytes <= goal || meter.name.kind === 'listener' || rankOf(meter, now) > highest) return;
+        this.bytes -= meter.bytes;
+        this.remove(meter);
+        this.noteLoss(now);
+      });
+    }
+  }
+
+  private noteLoss(now: number): void {
+    this.dropped++;
+    this.lastLoss = now;
+  }
+
+  private scheduleSweep(): void {
+    this.isSweepDue = true;
+    this.kit.timer(stepSeconds * 1000, () => {
+      void this.sweep().then(() => {
+        if (this.entries.size > 0) return this.scheduleSweep();
+        this.isSweepDue = false;
+      });
+    });
+  }
+
+  private setFirst({ unit, part }: MeterName, meter: Meter | null): void {
+    const entry = this.entries.get(unit) ?? { own: null, parts: null };
+    if (part === '') entry.own = meter;
+    else if (meter === null) entry.parts?.delete(part);
+    else (entry.parts ??= new Map()).set(part, meter);
+    if (entry.own === null && (entry.parts?.size ?? 0) === 0) this.entries.delete(unit);
+    else this.entries.set(unit, entry);
+  }
+}
+
+function rankOf(meter: Meter, now: number): number {
+  return Math.floor(Math.log2(meter.rate(now, 'm15', column.requests) + 1e-6));
+}

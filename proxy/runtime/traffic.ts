@@ -1,0 +1,44 @@
+// A proxy's answer to the question `traffic`: the sum over its data threads, cut to the size of an answer.
+
+import { maxAnswerBytes } from '#proxy/contract/messages.ts';
+import { gatherTraffic } from '#proxy/contract/traffic-merge.ts';
+import { trafficQuery, trafficQuestion, type TrafficAnswer, type TrafficRow } from '#proxy/contract/traffic.ts';
+
+export interface TrafficThreads {
+  readonly serving: number;
+  ask<T>(question: string, input: unknown): Promise<T[]>;
+}
+
+/** Leaves room for what surrounds the rows. */
+const mostRowBytes = maxAnswerBytes - 4096;
+
+export async function trafficOf(threads: TrafficThreads, input: unknown): Promise<TrafficAnswer> {
+  const { data: query, error } = trafficQuery.safeParse(input);
+  if (query === undefined)
+    throw new Error(error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; '));
+  let isThreadMissing = false;
+  const sum = await gatherTraffic(async (next) => {
+    const { serving } = threads;
+    const answers = await threads.ask<TrafficAnswer>(trafficQuestion, next);
+    isThreadMissing ||= answers.length < serving;
+    return answers;
+  }, query);
+  let bytes = 0;
+  const rows = sum.rows
+    .map(rounded)
+    .filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= mostRowBytes);
+  return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
+}
+
+/** Fractions with all their digits would take most of an answer. */
+function rounded(row: TrafficRow): TrafficRow {
+  return {
+    ...row,
+    rates: row.rates.map(([from, values]) => [from, values.map(short)]),
+    history: row.history.map(short),
+  };
+}
+
+function short(value: number): number {
+  return value === 0 ? 0 : Number(value.toPrecision(5));
+}
