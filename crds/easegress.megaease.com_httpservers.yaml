@@ -1430,6 +1430,43 @@ spec:
                                 type: string
                                 maxLength: 4096
                                 description: Value; may contain variables such as `$remote_addr`. `""` removes the header.
+                            accessLogFormat:
+                              type: string
+                              maxLength: 4096
+                              description: 'Format of access log lines. Default: that of the server.'
+                            accessLog:
+                              type: object
+                              properties:
+                                enabled:
+                                  type: boolean
+                                  description: '`false` leaves all requests out of the access log. Metrics still count them.'
+                                sampleRate:
+                                  type: number
+                                  minimum: 0
+                                  maximum: 1
+                                  description: Fraction of the requests to log, from 0 to 1.
+                                keepStatuses:
+                                  maxItems: 32
+                                  type: array
+                                  items:
+                                    description: 'A status, class or range: `429`, `5xx`, `400-404`.'
+                                    x-kubernetes-int-or-string: true
+                                  description: 'Statuses to log whatever the sample rate: `429`, `5xx`, `400-404`.'
+                                  x-kubernetes-list-type: atomic
+                                keepSlowerThan:
+                                  type: string
+                                  maxLength: 64
+                                  description: Slower requests are logged whatever the sample rate. `0s` disables it.
+                                fields:
+                                  type: object
+                                  description: More fields for JSON lines and OTLP records, where they are named `easegress.field.NAME`.
+                                  maxProperties: 32
+                                  additionalProperties:
+                                    type: string
+                                    maxLength: 256
+                                    description: Text with variables such as `{{ReqHeader.X-Tenant}}`.
+                              description: 'Which requests are logged, and with which fields. Defaults: those of the server.'
+                              x-kubernetes-preserve-unknown-fields: true
                           description: 'A route: which requests it matches, and where they go.'
                           x-kubernetes-preserve-unknown-fields: true
                         description: Routes, tried in order. The first one whose conditions all match is used.
@@ -1453,6 +1490,39 @@ spec:
                   type: string
                   maxLength: 4096
                   description: Format of access log lines, with variables such as `{{Time}}`.
+                accessLog:
+                  type: object
+                  properties:
+                    enabled:
+                      type: boolean
+                      description: '`false` leaves all requests out of the access log. Metrics still count them.'
+                    sampleRate:
+                      type: number
+                      minimum: 0
+                      maximum: 1
+                      description: Fraction of the requests to log, from 0 to 1.
+                    keepStatuses:
+                      maxItems: 32
+                      type: array
+                      items:
+                        description: 'A status, class or range: `429`, `5xx`, `400-404`.'
+                        x-kubernetes-int-or-string: true
+                      description: 'Statuses to log whatever the sample rate: `429`, `5xx`, `400-404`.'
+                      x-kubernetes-list-type: atomic
+                    keepSlowerThan:
+                      type: string
+                      maxLength: 64
+                      description: Slower requests are logged whatever the sample rate. `0s` disables it.
+                    fields:
+                      type: object
+                      description: More fields for JSON lines and OTLP records, where they are named `easegress.field.NAME`.
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 256
+                        description: Text with variables such as `{{ReqHeader.X-Tenant}}`.
+                  description: 'Which requests are logged, and with which fields. Defaults: the settings of the proxy.'
+                  x-kubernetes-preserve-unknown-fields: true
               required:
                 - port
               x-kubernetes-validations:

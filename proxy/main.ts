@@ -29,7 +29,7 @@ import { manageCache } from '#proxy/runtime/cache.ts';
 import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
-import type { AccessLogFormat } from '#proxy/records/observer.ts';
+import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
 import { startServing } from '#proxy/runtime/serving.ts';
 import { fileSource } from '#proxy/sources/file.ts';
 import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
@@ -78,7 +78,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   const serving = await startServing(
     {
       ...settings,
-      accessLogFormat: accessLogFormatOf(settings),
+      ...accessLogSettings(settings),
       ...(options.tellsRejections === true ? { tellsRejections: true } : {}),
     },
     log,
@@ -120,12 +120,6 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     },
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };
-}
-
-/** Standard output and standard error are one log in a container. */
-function accessLogFormatOf({ accessLogFormat, accessLog, logFormat }: ProxySettings): AccessLogFormat {
-  if (accessLogFormat !== null) return accessLogFormat;
-  return accessLog === 'stdout' && logFormat === 'json' ? 'logged' : 'text';
 }
 
 /** How old what is served may be: known from the start, whether an operator answers or not. */

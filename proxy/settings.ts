@@ -7,6 +7,7 @@ import { oneOf, readSettings } from '#proxy/process/flags.ts';
 import { memoryLimit } from '#proxy/process/memory-room.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
+import { accessLogFlags } from '#proxy/records/access-log-settings.ts';
 
 export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
 
@@ -61,11 +62,7 @@ export const proxySettingsSchema = z.strictObject({
     .describe('number of data threads; 0: the main thread serves requests'),
   admin: addressField.prefault(':9090').describe('address of /healthz, /readyz and /metrics'),
   debugPort: numberField(0, 65535).nullable().default(null).describe('port of /debug on loopback; default: off'),
-  accessLog: z.string().prefault('stdout').describe('where to write the access log: stdout, off, or a file'),
-  accessLogFormat: oneOf('text', 'json')
-    .nullable()
-    .default(null)
-    .describe('text or json; default: --log-format on stdout, text in a file'),
+  ...accessLogFlags,
   logLevel: oneOf('error', 'warn', 'info', 'debug')
     .prefault('info')
     .describe('minimum level to log: error, warn, info or debug'),

@@ -360,6 +360,18 @@ proxy:
   accessLog: stdout
   # text or json. Default: logFormat, so that all logs of a Pod have the same format.
   accessLogFormat: ''
+  # Text of a line, with variables such as {{Method}}. It selects text lines. See docs/access-log.md.
+  accessLogTemplate: ''
+  # More fields for JSON lines, as name: template.
+  accessLogFields: {}
+  # Fraction of the requests to log, from 0 to 1.
+  accessLogSampleRate: 1
+  # Statuses to log whatever the sample rate, such as 429, 5xx or 400-404; or none. Default: 5xx.
+  accessLogKeepStatuses: []
+  # Slower requests are logged whatever the sample rate, such as 500ms.
+  accessLogKeepSlowerThan: ''
+  # URL of an OpenTelemetry collector that gets the access log, such as http://collector.monitoring:4318.
+  accessLogOtlp: ''
   # CIDRs of peers whose forwarding headers are trusted.
   trustedPeers: []
   # CIDRs of peers whose connections start with a PROXY header.

@@ -139,7 +139,12 @@ export const rooms: Readonly<Record<string, Room>> = {
     rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', 'proxy/records/record.ts', ...contract],
   },
   // Access log and request metrics.
-  'proxy/records': { rooms: ['proxy/exchange', 'proxy/pipeline', 'proxy/process', ...contract] },
+  'proxy/records': { rooms: ['proxy/exchange', 'proxy/otlp', 'proxy/pipeline', 'proxy/process', ...contract] },
+  'proxy/records/access-log-otlp.ts': {
+    rooms: ['proxy/records'],
+    packages: ['@opentelemetry/otlp-transformer', '@opentelemetry/resources'],
+  },
+  'proxy/records/access-log-settings.ts': { rooms: ['proxy/process', 'proxy/records', ...contract], packages: ['zod'] },
   // Data threads, their messages to and from the main thread, and their shared memory.
   'proxy/threads': {
     rooms: [
@@ -162,6 +167,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/filters/index.ts',
       'proxy/http',
       'proxy/listeners',
+      'proxy/otlp',
       'proxy/pipeline',
       'proxy/process',
       'proxy/records',
@@ -212,7 +218,10 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/sources': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },
   'proxy/main.ts': { rooms: ['proxy'] },
-  'proxy/settings.ts': { rooms: ['proxy/primitives', 'proxy/process'], packages: ['zod'] },
+  'proxy/settings.ts': {
+    rooms: ['proxy/primitives', 'proxy/process', 'proxy/records/access-log-settings.ts'],
+    packages: ['zod'],
+  },
 
   // Translates annotations of ingress-nginx into fields of our own pipelines.
   'operator/nginx': {

@@ -116,6 +116,32 @@ const rules: Readonly<Record<string, Json>> = {
   'proxy.cacheSize': number(0, 16_384),
   'proxy.accessLog': oneOf('stdout', 'off'),
   'proxy.accessLogFormat': oneOf('', 'text', 'json'),
+  'proxy.accessLogTemplate': { type: 'string', maxLength: 4096 },
+  'proxy.accessLogFields': {
+    type: ['object', 'null'],
+    maxProperties: 32,
+    additionalProperties: false,
+    patternProperties: { '^[A-Za-z][-\\w.]{0,63}$': { type: ['string', 'number', 'boolean'], maxLength: 256 } },
+  },
+  // `--set` passes a fraction as text.
+  'proxy.accessLogSampleRate': {
+    type: ['number', 'string'],
+    minimum: 0,
+    maximum: 1,
+    pattern: '^(0|1|1[.]0+|0?[.][0-9]+)$',
+  },
+  'proxy.accessLogKeepStatuses': {
+    type: 'array',
+    maxItems: 32,
+    items: {
+      type: ['integer', 'string'],
+      minimum: 100,
+      maximum: 599,
+      pattern: '^(none|[1-5]([0-9]{2}|xx)(-[1-5]([0-9]{2}|xx))?)$',
+    },
+  },
+  'proxy.accessLogKeepSlowerThan': text('^([0-9]+([.][0-9]+)?(ms|s|m|h))*$'),
+  'proxy.accessLogOtlp': text('^$|^https?://[^@ ]+$'),
   'proxy.trustedPeers': texts(cidr),
   'proxy.proxyProtocolFrom': texts(cidr),
   'proxy.allowUpstreams': texts(cidr),

@@ -5,6 +5,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
+import { accessLogOf } from '#operator/resources/access-log.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server.ts';
 import { certificateUnits, referredCertificates } from './certificates.ts';
 import { emit, emitOver, type Output, sameOutput, type Source } from './emit.ts';
@@ -105,6 +106,7 @@ function compileServer(
     after: global.state?.after ?? null,
     fallthrough: global.state?.fallthrough ?? { beforePipeline: false, pipeline: false },
     accessLogFormat: spec.accessLogFormat,
+    ...accessLogOf({ accessLog: spec.accessLog }),
   };
   if (https) {
     const referred = referredCertificates(read, spec, source, former);
@@ -269,5 +271,6 @@ function pathContent(path: PathSpec, pipeline: string | null): PathContent {
     pipeline,
     clientMaxBodySize: path.clientMaxBodySize,
     setHeaders: path.setHeaders,
+    ...accessLogOf(path),
   };
 }

@@ -18,6 +18,7 @@ import {
   requiredText,
   text,
 } from '#proxy/primitives/fields.ts';
+import { accessLogSchema } from './access-log.ts';
 import { defaultClassName } from './class-name.ts';
 import { ipFilterSchema } from './ip-filter.ts';
 import type { ResourceKind } from './kind.ts';
@@ -76,6 +77,10 @@ const pathSchema = z
       64,
       'Request headers to set before the pipeline runs.',
     ).default({}),
+    accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional(),
+    accessLog: accessLogSchema
+      .meta({ description: 'Which requests are logged, and with which fields. Defaults: those of the server.' })
+      .optional(),
   })
   .meta({ description: 'A route: which requests it matches, and where they go.' });
 
@@ -212,6 +217,9 @@ const fields = z.strictObject({
     .meta({ description: '`Ordered` uses the first path that matches, `RadixTree` the most specific one.' })
     .default('Ordered'),
   accessLogFormat: text('Format of access log lines, with variables such as `{{Time}}`.', 4096).default(''),
+  accessLog: accessLogSchema
+    .meta({ description: 'Which requests are logged, and with which fields. Defaults: the settings of the proxy.' })
+    .optional(),
 });
 
 export const httpServerSchema = fields.meta(

@@ -1,11 +1,13 @@
 // Annotations of this controller, with the names that Easegress uses. An invalid value makes the Ingress answer 503, like an
-// invalid field. Unknown names cause a warning.
+// invalid field. Unknown names, and invalid settings of the access log, cause a warning.
 
+import type { AccessLogContent } from '#proxy/contract/access-log.ts';
 import { balancingPolicies } from '#proxy/filters/schemas.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { nginxPrefix, protectingKeyOf } from '#operator/nginx/catalogue.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
+import { accessLogAnnotations } from './access-log.ts';
 import { closes, type Finding, isError } from './finding.ts';
 import { canaryAnnotation, foreignAnnotations, isForeign } from './foreign-annotations.ts';
 import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
@@ -25,6 +27,7 @@ export interface IngressSettings {
   /** As written in the annotation; `` for the default. */
   readonly timeout: string;
   readonly sslRedirect: boolean;
+  readonly accessLog?: AccessLogContent;
 }
 
 /** Annotations that make cert-manager create the Secrets of `tls`. */
@@ -101,7 +104,7 @@ export function readIngressAnnotations(
     const verdict = Object.hasOwn(readers, short)
       ? (readers[short]?.(annotations[name] ?? '') ?? inert)
       : unknown(short, annotations[name] ?? '');
-    if ('settings' in verdict) settings = { ...settings, ...verdict.settings };
+    if ('settings' in verdict) settings = merged(settings, verdict.settings);
     const complaint = 'settings' in verdict ? verdict.but : verdict;
     if (complaint === undefined) continue;
     const finding: Finding = { code: complaint.code, path: at(name), message: complaint.why };
@@ -120,6 +123,12 @@ export function readIngressAnnotations(
   if (foreign !== null) findings.push(foreign);
   findings.push(...allowHttpFindings(annotations, nginx));
   return { settings, closed: closed || foreign?.code === 'ForeignProtection', canary: canary !== null, findings };
+}
+
+/** Several annotations make up `accessLog`. */
+function merged(settings: IngressSettings, more: Partial<IngressSettings>): IngressSettings {
+  if (more.accessLog === undefined) return { ...settings, ...more };
+  return { ...settings, accessLog: { ...settings.accessLog, ...more.accessLog } };
 }
 
 function allowHttpFindings(annotations: Readonly<Record<string, string>>, nginx: Translation | null): Finding[] {
@@ -148,6 +157,7 @@ const readers: Readonly<Record<string, (value: string) => Verdict>> = {
     return { settings, but: { code: 'LiteralPattern', why } };
   },
   'ssl-redirect': (value) => truth(value, (sslRedirect) => ({ settings: { sslRedirect } })),
+  ...accessLogAnnotations,
   ignore: () => inert,
   'ignore-foreign': (value) => truth(value, () => inert),
   'proxy-load-balance': (value) => {

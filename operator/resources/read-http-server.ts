@@ -16,6 +16,7 @@
 // Other parts, and rules before an invalid one, are not affected.
 
 import { addAll } from '#proxy/primitives/add-all.ts';
+import { accessLogFindings } from './access-log.ts';
 import { closedRules, rulesFault } from './closed-rules.ts';
 import { isError, type FieldPath, type Finding } from './finding.ts';
 import {
@@ -62,7 +63,13 @@ export function readHttpServer(
   const value = assemble(fields, refused, tls);
   return {
     value: fault === null ? value : { ...value, routerKind: 'Ordered', rules: closedRules(raw['rules']) },
-    findings: [...first.findings, ...tls.findings, ...crossed, ...literalFindings(fields)],
+    findings: [
+      ...first.findings,
+      ...tls.findings,
+      ...crossed,
+      ...literalFindings(fields),
+      ...accessLogFindings(fields),
+    ],
   };
 }
 

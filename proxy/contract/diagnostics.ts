@@ -96,6 +96,13 @@ export const diagnosticCodes = {
     cause: 'The value has the wrong type or is outside the allowed range.',
     remedy: 'Use a value that the message describes.',
   },
+  AccessLogSettingIgnored: {
+    severity: 'warning',
+    title: 'Access log setting has no effect',
+    cause:
+      'A template of the access log has an unknown variable, or a setting of the log is invalid. Requests are served.',
+    remedy: 'Use a variable or value that the message describes.',
+  },
   NotYetActive: {
     severity: 'warning',
     title: 'Field has no effect yet',

@@ -15,6 +15,7 @@
 // restricts access also states `protects: true`: it is always sent, and older proxies reject the unit.
 
 import { z } from 'zod';
+import { accessLogContent } from './access-log.ts';
 import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
 import { upstreamRate } from './upstream-rate.ts';
@@ -123,6 +124,7 @@ const ownerContent = z.strictObject({
   after: unitName.nullable(),
   fallthrough: z.strictObject({ beforePipeline: z.boolean(), pipeline: z.boolean() }),
   accessLogFormat: z.string(),
+  accessLog: accessLogContent.omit({ format: true }).optional().meta({ since: 14 }),
 });
 
 export const hostMatch = z.discriminatedUnion('kind', [
@@ -173,6 +175,7 @@ export const pathContent = z.strictObject({
   /** 0 = the owner's; negative = no limit. */
   clientMaxBodySize: z.number().int(),
   setHeaders: z.record(z.string(), z.string()),
+  accessLog: accessLogContent.optional().meta({ since: 14 }),
 });
 export type PathContent = z.infer<typeof pathContent>;
 

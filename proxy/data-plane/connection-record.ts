@@ -13,6 +13,8 @@ export function connectionRecord(listener: string, cause: ProxyError | null, pee
     pipeline: '',
     pipelineTitle: '',
     accessLogFormat: '',
+    ownerLog: undefined,
+    pathLog: undefined,
     traceId: '',
     spanId: '',
     isSampled: false,

@@ -14,7 +14,7 @@ import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
-import { logTo, type Log } from '#proxy/process/log.ts';
+import { logTo } from '#proxy/process/log.ts';
 import { AddressPlaces } from '#proxy/listeners/address-places.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { isLarge, trimHeap } from '#proxy/process/trim.ts';
@@ -24,8 +24,8 @@ import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { IdleConnections } from '#proxy/upstream/idle.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { createDataPlane } from './data-plane.ts';
-import { LogWriter } from '#proxy/records/log-writer.ts';
-import { countLines, createObserver, type AccessLogFormat } from '#proxy/records/observer.ts';
+import { type AccessLogStart, openAccessLog } from './open-access-log.ts';
+import { createObserver } from '#proxy/records/observer.ts';
 import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
 import { PortTls } from './port-tls.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
@@ -34,15 +34,12 @@ import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/threads
 import type { FromThread } from '#proxy/threads/thread-messages.ts';
 
 /** Start options. Copied to the worker, except for shared memory. */
-export interface ThreadStart {
+export interface ThreadStart extends AccessLogStart {
   readonly index: number;
   /** Number of data threads. Default: 1. */
   readonly count?: number;
   /** False if threads cannot share a port. */
   readonly reusePort: boolean;
-  /** `stdout`, `off`, or a file. */
-  readonly accessLog: string;
-  readonly accessLogFormat: AccessLogFormat;
   readonly trustedPeers: readonly string[];
   readonly requestIds?: boolean;
   readonly proxyProtocolFrom?: readonly string[];
@@ -92,9 +89,9 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
   const cache = new CacheStore(start.cache, start.index);
   const tables = new TableRequests(answer);
-  const writer = openLog(start.accessLog, series, log);
+  const accessLog = openAccessLog(start, { cells: series.thread, arena, log });
   const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
-  const observer = createObserver(series, writer, start.accessLogFormat, [figures.counter]);
+  const observer = createObserver(series, accessLog.lines, [figures.counter]);
   const clock = { now: () => performance.now(), timer: runLater };
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
@@ -185,10 +182,10 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
     },
     takeTable: (id, table) => tables.take(id, table),
     answers: { traffic: figures.answer },
-    reopenLog: () => writer?.reopen(),
+    reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);
-      await writer?.close();
+      await accessLog.close();
       return cut;
     },
   };
@@ -237,15 +234,6 @@ function trimmedAtFirst(plane: DataPlane): DataPlane {
       filled ||= filling > 0;
     },
   };
-}
-
-function openLog(place: string, series: SeriesPages, log: Log): LogWriter | null {
-  if (place === 'off') return null;
-  const troubled = (error: Error | null): void => {
-    if (error === null) log.info({ file: place }, 'access log can be written again');
-    else log.error({ file: place, err: error }, 'cannot write the access log; dropping its lines');
-  };
-  return new LogWriter({ place, counted: countLines(series), troubled });
 }
 
 function runLater(ms: number, fn: () => void): () => void {

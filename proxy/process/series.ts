@@ -46,6 +46,10 @@ export const threadCell = {
   shedOfAddress: 11,
   shedGreedy: 12,
   idleConnections: 13,
+  logLinesSampledOut: 24,
+  logRotations: 25,
+  logRecords: 26,
+  logRecordsDropped: 27,
   figureBytes: 36,
   figuresDropped: 37,
 } as const;

@@ -7,6 +7,11 @@ export function escapeText(text: string): string {
   return isPlain(text) ? text : escapeWith(text, textEscape);
 }
 
+/** The inside of a JSON string, in ASCII. */
+export function escapeJson(text: string): string {
+  return isPlain(text) ? text : escapeWith(text, jsonEscape);
+}
+
 /** A JSON string, in ASCII. */
 export function quoteJson(text: string): string {
   return isPlain(text) ? `"${text}"` : `"${escapeWith(text, jsonEscape)}"`;

@@ -22,7 +22,7 @@ function cut(text: string, most: number): string {
   return text.length <= most ? text : `${text.slice(0, most)}...`;
 }
 
-let secondOfText = -1;
+let secondOfText = Number.NaN;
 let textOfSecond = '';
 
 /** RFC 3339 in UTC with milliseconds. The text of a second is made once. */
@@ -60,7 +60,7 @@ export function formatTrace(trace: PipelineTrace): string {
 }
 
 /** Easegress's tags: traces, upstream calls, filter remarks, and why the gateway generated the response. */
-export function formatTags(record: RequestRecord): string {
+export function formatTags(record: RequestRecord, escape = escapeText): string {
   let tags = '';
   for (const trace of record.traces) tags = joinTag(tags, formatTrace(trace));
   for (const { title, endpoint, durationMs } of record.upstreams) {
@@ -71,7 +71,7 @@ export function formatTags(record: RequestRecord): string {
     const detail = record.errorDetail === '' ? '' : `: ${short(record.errorDetail)}`;
     tags = joinTag(tags, `${record.errorLayer}: ${record.error}${detail}`);
   }
-  return escapeText(tags);
+  return escape(tags);
 }
 
 function joinTag(tags: string, tag: string): string {
@@ -82,7 +82,7 @@ const secretNames = ['authorization', 'proxy-authorization', 'cookie', 'set-cook
 const secretParts = ['token', 'secret', 'password', 'api-key', 'apikey', 'session', 'credential', 'signature'];
 
 /** `Name: value, …`; values that may be credentials are left out. */
-export function formatHeaders(headers: HeaderList | null): string {
+export function formatHeaders(headers: HeaderList | null, escape = escapeText): string {
   if (headers === null) return '';
   let line = '';
   for (let i = 0; i < headers.length; i++) {
@@ -90,7 +90,13 @@ export function formatHeaders(headers: HeaderList | null): string {
     if (line !== '') line += ', ';
     line += `${name}: ${isSecret(name) ? '***' : (headers.values[i] as string)}`;
   }
-  return escapeText(cut(line, maxHeaders));
+  return escape(cut(line, maxHeaders));
+}
+
+/** The values of one header, not yet escaped; `` if there is none. */
+export function formatHeader(headers: HeaderList | null, lower: string): string {
+  if (headers?.has(lower) !== true) return '';
+  return isSecret(lower) ? '***' : short(headers.getAll(lower).join(', '));
 }
 
 function isSecret(name: string): boolean {

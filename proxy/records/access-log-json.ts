@@ -5,8 +5,8 @@ import { quoteJson } from './access-log-escape.ts';
 import { formatTime, formatTrace, short, userAgent } from './access-log-fields.ts';
 import type { RequestRecord } from './record.ts';
 
-/** One line without its end. */
-export function formatJson(record: RequestRecord): string {
+/** One line without its end. `more` are further members, each with a comma before it. */
+export function formatJson(record: RequestRecord, more = ''): string {
   const target = short(record.target);
   const query = target.indexOf('?');
   let line =
@@ -33,7 +33,9 @@ export function formatJson(record: RequestRecord): string {
     line += `,"error.type":${quoteJson(record.error)},"easegress.layer":${quoteJson(record.errorLayer)}`;
     if (record.errorDetail !== '') line += `,"error.message":${quoteJson(short(record.errorDetail))}`;
   }
-  return `${line}${routeFields(record)}${traceFields(record)}}`;
+  if (record.traceId !== '') line += `,"trace_id":"${record.traceId}"`;
+  if (record.spanId !== '') line += `,"span_id":"${record.spanId}"`;
+  return `${line}${routeFields(record)}${traceFields(record)}${more}}`;
 }
 
 function routeFields(record: RequestRecord): string {

@@ -1,15 +1,18 @@
 // Writes access log lines, with one writer per data thread. Lines are batched and written when the batch is large or
 // 100 ms old, one write at a time. Lines that arrive faster than they can be written are dropped and counted, so a
-// request never waits. A write failure is reported once, and the destination is reopened for each batch until it works.
+// request never waits. A write failure is reported once, and each batch is tried until writes work again.
 //
 // A line becomes bytes at once. Kept as text until its batch is due, its pieces outlive the request, and every
 // collection of young objects copies them: that was a tenth of the CPU of a request.
 
-import { close, openSync, write } from 'node:fs';
+import { close, fstatSync, openSync, write } from 'node:fs';
+import { accessLogLimits } from '#proxy/contract/access-log.ts';
+import type { LogRotation } from './log-rotation.ts';
 
 export interface LogWriterOptions {
   /** `stdout`, or a file that is appended to. */
   readonly place: string;
+  readonly rotation?: LogRotation | null;
   /** Called with the numbers of lines written and dropped. */
   readonly counted: (written: number, dropped: number) => void;
   /** Called on the first failed write, and with null when writes succeed again. */
@@ -34,7 +37,11 @@ export class LogWriter {
   private readonly options: LogWriterOptions;
   /** -1 = to be opened with the next batch. */
   private fd = -1;
+  /** Of the open file, if it is rotated. */
+  private inode: bigint | null = null;
   private stale = false;
+  /** A failed write has left part of a line in the file. */
+  private torn = false;
   private failing = false;
   private readonly flushMs: number;
   private readonly flushLength: number;
@@ -54,7 +61,7 @@ export class LogWriter {
     this.options = options;
     this.flushMs = options.flushMs ?? 100;
     this.flushLength = options.flushLength ?? 32 * 1024;
-    this.maxLength = options.maxLength ?? 1024 * 1024;
+    this.maxLength = options.maxLength ?? accessLogLimits.waiting;
     try {
       // Now, because there may be no descriptor left when the first line comes.
       this.open();
@@ -122,39 +129,52 @@ export class LogWriter {
     this.length = 0;
     this.lines = 0;
     this.writing = true;
+    void this.send(batch.subarray(0, length), lines);
+  };
+
+  /** If the file cannot be rotated, lines are dropped: its size is a limit. */
+  private async send(batch: Buffer, lines: number): Promise<void> {
+    const { rotation } = this.options;
     try {
+      if (rotation && (await rotation.makeRoom(batch.length)) !== this.inode) this.stale = true;
       this.open();
-      this.write(batch.subarray(0, length), lines);
+      this.write(this.torn ? Buffer.concat([Buffer.of(lineEnd), batch]) : batch, 0, lines);
     } catch (error) {
       this.fail(error);
       this.written(0, lines);
     }
-  };
+  }
 
   private open(): void {
-    const { place } = this.options;
+    const { place, rotation } = this.options;
     if (this.stale) this.shut();
-    if (this.fd === -1) this.fd = place === 'stdout' ? 1 : openSync(place, 'a', 0o640);
+    if (this.fd !== -1) return;
+    this.fd = place === 'stdout' ? 1 : openSync(place, 'a', 0o640);
+    if (rotation) this.inode = fstatSync(this.fd, { bigint: true }).ino;
   }
 
   private shut(): void {
     this.stale = false;
-    if (this.fd > 2) close(this.fd);
+    // A network file system may report a full disk here; without a callback that would end the thread.
+    if (this.fd > 2) close(this.fd, (error) => error !== null && this.fail(error));
     this.fd = -1;
   }
 
-  private write(batch: Buffer, lines: number): void {
-    write(this.fd, batch, 0, batch.length, null, (error, written) => {
+  private write(batch: Buffer, from: number, lines: number): void {
+    write(this.fd, batch, from, batch.length - from, null, (error, written) => {
       if (error?.code === 'EAGAIN' || error?.code === 'EINTR') {
-        setTimeout(() => this.write(batch, lines), againMs);
+        setTimeout(() => this.write(batch, from, lines), againMs);
       } else if (error !== null) {
+        const whole = countLineEnds(batch.subarray(this.torn ? 1 : 0, from));
+        if (from > 0) this.torn = batch[from - 1] !== lineEnd;
         this.fail(error);
-        this.written(0, lines);
-      } else if (written < batch.length) {
-        this.write(batch.subarray(written), lines);
+        this.written(whole, lines - whole);
+      } else if (from + written < batch.length) {
+        this.write(batch, from + written, lines);
       } else {
         if (this.failing) this.options.troubled(null);
         this.failing = false;
+        this.torn = false;
         this.written(lines, 0);
       }
     });
@@ -172,4 +192,10 @@ export class LogWriter {
     if (this.closed || this.length >= this.flushLength) this.flush();
     else if (this.lines > 0) this.timer ??= setTimeout(this.flush, this.flushMs);
   }
+}
+
+function countLineEnds(bytes: Buffer): number {
+  let count = 0;
+  for (let at = bytes.indexOf(lineEnd); at !== -1; at = bytes.indexOf(lineEnd, at + 1)) count++;
+  return count;
 }

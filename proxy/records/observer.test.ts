@@ -1,12 +1,8 @@
-import { readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { SeriesPages, cell, firstSlot, pageBytes, threadCell } from '#proxy/process/series.ts';
+import { SeriesPages, cell, firstSlot, pageBytes } from '#proxy/process/series.ts';
 import { errorCodes, upstreamReasons } from './failures.ts';
-import { LogWriter } from './log-writer.ts';
-import { countLines, createObserver } from './observer.ts';
+import { createObserver } from './observer.ts';
 import type { RequestRecord } from './record.ts';
 
 const record: RequestRecord = {
@@ -61,21 +57,16 @@ function codes(series: SeriesPages, name: string): number[] {
 }
 
 describe('the observer of requests', () => {
-  const file = path.join(tmpdir(), `observer-${process.pid}.log`);
-  afterEach(() => {
-    rmSync(file, { force: true });
-  });
-
   it('counts for everything that took part, each call of an upstream by itself', () => {
     const series = createSeries();
-    createObserver(series, null, 'text').done(record);
+    createObserver(series, null).done(record);
     for (const name of names.slice(0, 4)) expect(codes(series, name)).toEqual([0, 0, 0, 0, 0, 1]);
     expect(codes(series, 'upstream/a')).toEqual([1, 0, 0, 0, 0, 1]);
   });
 
   it('counts the error of a request, and of a call what was the upstream’s failure', () => {
     const series = createSeries();
-    const observer = createObserver(series, null, 'text');
+    const observer = createObserver(series, null);
     observer.done(record);
     const given = { upstream: 'upstream/a', title: '', endpoint: '', status: 0, durationMs: 1 };
     observer.done({ ...record, error: 'ClientAbort', upstreams: [{ ...given, error: 'ClientAbort' }] });
@@ -96,34 +87,7 @@ describe('the observer of requests', () => {
 
   it('counts nothing for what took no part', () => {
     const series = createSeries();
-    createObserver(series, null, 'text').done({ ...record, owner: '', rule: '', pipeline: '', upstreams: [] });
+    createObserver(series, null).done({ ...record, owner: '', rule: '', pipeline: '', upstreams: [] });
     for (const name of names.slice(1)) expect(codes(series, name)).toEqual([0, 0, 0, 0, 0, 0]);
-  });
-
-  for (const format of ['text', 'json'] as const) {
-    it(`writes one ${format} line that names the layer, and counts it`, async () => {
-      const series = createSeries();
-      const writer = new LogWriter({ place: file, counted: countLines(series), troubled: () => undefined });
-      createObserver(series, writer, format).done(record);
-      await writer.close();
-      const lines = readFileSync(file, 'utf8').split('\n');
-      expect(lines.length).toBe(2);
-      expect(lines[0]).toContain('upstream');
-      expect(lines[0]).toContain('ConnectFailed');
-      expect(lines[0]?.startsWith('{')).toBe(format === 'json');
-      expect(series.thread.cells[series.thread.base + threadCell.logLines]).toBe(1);
-    });
-  }
-
-  it('writes JSON beside a log of JSON, but text where a server states its format', async () => {
-    const series = createSeries();
-    const writer = new LogWriter({ place: file, counted: countLines(series), troubled: () => undefined });
-    const observer = createObserver(series, writer, 'logged');
-    observer.done(record);
-    observer.done({ ...record, accessLogFormat: '{{Method}} {{Host}}' });
-    await writer.close();
-    const [first = '', second] = readFileSync(file, 'utf8').split('\n');
-    expect(JSON.parse(first)).toMatchObject({ 'server.address': 'a' });
-    expect(second).toBe('GET a');
   });
 });

@@ -1,6 +1,7 @@
 // All facts of one request, for access log and metrics. The request path fills it in as it learns them and hands it
 // to the observer once, when the exchange is over. The observer must not keep it or any list of it.
 
+import type { AccessLogContent } from '#proxy/contract/access-log.ts';
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { Peer } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -20,6 +21,9 @@ export interface RequestRecord {
   pipelineTitle: string;
   /** Format of the owner, `` = the default one. */
   accessLogFormat: string;
+  /** What the owner and the path state about the access log. */
+  ownerLog?: AccessLogContent | undefined;
+  pathLog?: AccessLogContent | undefined;
 
   // As received, before filters and rewriting.
   method: string;

@@ -48,6 +48,8 @@ export class RequestRun {
   private pathIndex = -1;
   private pathPrefix = '';
   private accessLogFormat = '';
+  private ownerLog: RequestRecord['ownerLog'] = undefined;
+  private pathLog: RequestRecord['pathLog'] = undefined;
   private before: PipelineInstance | null = null;
   private main: PipelineInstance | null = null;
   private pipeline = '';
@@ -93,6 +95,8 @@ export class RequestRun {
     this.pathIndex = path?.index ?? -1;
     this.pathPrefix = path?.prefix ?? '';
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
+    this.ownerLog = owner?.content.accessLog;
+    this.pathLog = path?.accessLog;
     const { exchange, listener } = this;
     if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, listener.hosts, this.realIp);
   }
@@ -316,6 +320,8 @@ export class RequestRun {
       pipeline: this.pipeline,
       pipelineTitle: this.pipelineTitle,
       accessLogFormat: this.accessLogFormat,
+      ownerLog: this.ownerLog,
+      pathLog: this.pathLog,
       method: this.method,
       target: this.target,
       authority: this.authority,

@@ -10,7 +10,7 @@ import type { PipelineSlot } from './pipeline-slot.ts';
 /** The part of the owner that is needed after routing. */
 interface MatchedOwner {
   readonly name: string;
-  readonly content: Pick<OwnerContent, 'semantics' | 'accessLogFormat'>;
+  readonly content: Pick<OwnerContent, 'semantics' | 'accessLogFormat' | 'accessLog'>;
 }
 
 export class RouteMatch<T = unknown> {

@@ -41,6 +41,7 @@ export interface CompiledPath<T = unknown> {
   readonly setters: readonly HeaderSetter[];
   /** Same for paths that set the same headers. */
   readonly settersKey: string;
+  readonly accessLog: PathContent['accessLog'];
 }
 
 /** A path under the RadixTree semantics. */
@@ -167,6 +168,7 @@ function compilePath<T>(
     clientMaxBodySize: content.clientMaxBodySize,
     settersKey: Object.keys(content.setHeaders).length === 0 ? '' : JSON.stringify(content.setHeaders),
     setters: compileHeaderSetters(content.setHeaders),
+    accessLog: content.accessLog,
     rewriteTarget,
     index,
     exact: path,

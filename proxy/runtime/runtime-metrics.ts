@@ -140,6 +140,30 @@ export function registerMetrics(metrics: Metrics, { runtime, series }: Serving):
     },
     () => series.threadTotal(threadCell.logLinesDropped),
   );
+  for (const [name, help, index] of [
+    [
+      'easegress_access_log_sampled_out_total',
+      'Requests that sampling left out of the access log.',
+      threadCell.logLinesSampledOut,
+    ],
+    [
+      'easegress_access_log_rotations_total',
+      'Times that the file of the access log was rotated.',
+      threadCell.logRotations,
+    ],
+    [
+      'easegress_access_log_exported_total',
+      'Access log records that the collector has accepted.',
+      threadCell.logRecords,
+    ],
+    [
+      'easegress_access_log_export_dropped_total',
+      'Access log records dropped because the collector did not accept them in time.',
+      threadCell.logRecordsDropped,
+    ],
+  ] as const) {
+    metrics.counter({ name, help }, () => series.threadTotal(index));
+  }
   metrics.counter(
     { name: 'easegress_proxy_state_write_failures_total', help: 'Failed attempts to save the configuration to disk.' },
     () => runtime.disk?.failures ?? 0,

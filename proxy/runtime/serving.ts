@@ -2,13 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
-import { closeSync, openSync } from 'node:fs';
 import { CacheManager } from '#proxy/cache/manager.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { clientsFor, descriptorLimit } from '#proxy/process/descriptors.ts';
 import { memoryFor, memoryLimit } from '#proxy/process/memory-room.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
 import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { newTicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -18,7 +16,8 @@ import { SeriesTable } from '#proxy/process/series-table.ts';
 import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { createResolver } from '#proxy/upstream/resolver.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
-import type { AccessLogFormat } from '#proxy/records/observer.ts';
+import type { AccessLogStart } from '#proxy/data-plane/open-access-log.ts';
+import { checkAccessLog } from '#proxy/records/access-log-settings.ts';
 import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
 import { shareFigures } from './fleet-figures.ts';
@@ -34,13 +33,11 @@ import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
 import { keepHeapsSmall, keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
 import { ThreadGroup } from '#proxy/threads/threads.ts';
 
-export interface ServingSettings {
+export interface ServingSettings extends AccessLogStart {
   /** 0 = the main thread serves. */
   readonly threads: number;
   readonly stateDir: string;
   readonly portOffset: number;
-  readonly accessLog: string;
-  readonly accessLogFormat: AccessLogFormat;
   readonly trustedPeers: readonly string[];
   /** Default: true. */
   readonly requestIds?: boolean;
@@ -93,7 +90,7 @@ export async function startServing(
   keepRequestsYoung();
   keepHeapsSmall();
   const count = threadCount(settings.threads, log);
-  checkAccessLog(settings.accessLog);
+  checkAccessLog(settings.accessLog, settings.accessLogTuning);
   const series = new SeriesTable(Math.max(1, count), {
     families: [...seriesFamilies, ...filterFamilies],
     cap: settings.maxSeries,
@@ -172,17 +169,6 @@ export async function startServing(
   shareFigures(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
   return { runtime, series, cache, parts, sharedData, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
-}
-
-/** An unusable log destination is reported at startup. A later failure loses lines but does not stop the process. */
-function checkAccessLog(place: string): void {
-  if (place === 'off' || place === 'stdout') return;
-  try {
-    closeSync(openSync(place, 'a', 0o640));
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new SettingsError(`--access-log ${place} cannot be written: ${reason}`, { cause: error });
-  }
 }
 
 /** Where the kernel shares a port among sockets. Elsewhere one thread serves. */

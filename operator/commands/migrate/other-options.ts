@@ -57,7 +57,10 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   ],
   [/geoip/, unsupported('there are no GeoIP variables; let a CDN or the backend look up addresses'), false],
   [/syslog|-log-path$|^access-log-params$/, differs('logs go to the output of the container'), false],
-  [/^log-format-/, differs('the access log has fixed fields; `proxy.accessLogFormat` selects JSON or text')],
+  [
+    /^log-format-/,
+    differs('the access log has other variables; use `proxy.accessLogTemplate` or `proxy.accessLogFields`'),
+  ],
   [/^enable-access-log-for-default-backend$/, differs('requests for unknown hosts are logged'), true],
   [/^enable-auth-access-log$/, differs('requests to authentication servers have no lines of their own'), false],
   [/^use-http2$/, differs('ports with TLS always offer HTTP/2'), true],

@@ -120,7 +120,7 @@ function compileIngress(
 /** The rule of a host, and its variant that redirects to https. */
 function ruleUnits(
   read: Reader,
-  { source }: Parsed<'Ingress'>,
+  { source, object }: Parsed<'Ingress'>,
   { host, share, contents, plain }: RulePaths & { readonly host: string; readonly share: HostMember },
 ): CompiledUnit[] {
   const hosts = namesOf(host, share);
@@ -129,10 +129,12 @@ function ruleUnits(
     const unit = emit('rule', name, content, [source]);
     return plain === contents ? unit : withSubstitute(unit, { ...content, paths: plain.map(adapt) });
   };
-  const rule = unitOf(ruleName(share.id, host), (path) => path);
+  const accessLog = object?.spec.settings.accessLog;
+  const logged = (path: PathContent): PathContent => (accessLog === undefined ? path : { ...path, accessLog });
+  const rule = unitOf(ruleName(share.id, host), logged);
   if (!share.redirect) return [rule];
   const { publicHttps: port } = read.get(ingressOptions, '');
-  return [rule, unitOf(redirectName(share.id, host), (path) => ({ ...path, redirect: { status: 308, port } }))];
+  return [rule, unitOf(redirectName(share.id, host), (path) => ({ ...logged(path), redirect: { status: 308, port } }))];
 }
 
 /** The Ingress is still sent to proxies, and takes over as soon as the others change. */

@@ -82,6 +82,31 @@ spec:
             {{- with $proxy.accessLogFormat }}
             - --access-log-format={{ . }}
             {{- end }}
+            {{- with $proxy.accessLogTemplate }}
+            {{- if eq (toString $proxy.accessLogFormat) "json" }}
+            {{- fail "proxy.accessLogTemplate has no effect with proxy.accessLogFormat json; remove one of them, or use proxy.accessLogFields" }}
+            {{- end }}
+            - {{ print "--access-log-template=" . | quote }}
+            {{- end }}
+            {{- with $proxy.accessLogFields }}
+            {{- $pairs := list }}
+            {{- range $name, $template := . }}
+            {{- $pairs = append $pairs (print $name "=" (toString $template)) }}
+            {{- end }}
+            - {{ print "--access-log-fields=" (join "," $pairs) | quote }}
+            {{- end }}
+            {{- if not (has (toString $proxy.accessLogSampleRate) (list "1" "<nil>")) }}
+            - --access-log-sample-rate={{ $proxy.accessLogSampleRate }}
+            {{- end }}
+            {{- with $proxy.accessLogKeepStatuses }}
+            - --access-log-keep-statuses={{ join "," . }}
+            {{- end }}
+            {{- with $proxy.accessLogKeepSlowerThan }}
+            - --access-log-keep-slower-than={{ . }}
+            {{- end }}
+            {{- with $proxy.accessLogOtlp }}
+            - {{ print "--access-log-otlp=" . | quote }}
+            {{- end }}
             {{- with $proxy.trustedPeers }}
             - --trusted-peers={{ join "," . }}
             {{- end }}

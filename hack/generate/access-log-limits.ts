@@ -1,0 +1,14 @@
+// The rows about the access log on the page of limits.
+
+import { accessLogLimits } from '#proxy/contract/access-log.ts';
+
+export function accessLogRows(size: (bytes: number) => string): [string, string, string, string][] {
+  const { waiting, exporting, line } = accessLogLimits;
+  const dropped = (metric: string): string =>
+    `further ones are dropped; \`easegress_access_log_${metric}_dropped_total\``;
+  return [
+    ['access log lines of a thread that wait to be written', size(waiting), 'none', dropped('lines')],
+    ['access log records of a thread that wait for the collector', size(exporting), 'none', dropped('export')],
+    ['text that a template puts into an access log line', size(line), 'none', 'further variables are empty'],
+  ];
+}

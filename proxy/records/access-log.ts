@@ -1,0 +1,80 @@
+// The access log of a data thread: decides whether a request gets a line, and which one, and hands it to the destinations.
+// Each setting is that of the request's path, else of its owner, else of the proxy. The decision comes first, so a
+// request without a line costs no formatting.
+
+import type { AccessLogContent, StatusRange } from '#proxy/contract/access-log.ts';
+import { addOne, type SeriesHandle, threadCell } from '#proxy/process/series.ts';
+import { formatJson } from './access-log-json.ts';
+import { compileFields, type ExtraFields, routeFields } from './access-log-extra-fields.ts';
+import { formatText } from './access-log-text.ts';
+import type { RequestRecord } from './record.ts';
+
+/** `logged` = JSON, because JSON logs share the stream, but text for routes that state a format of their own. */
+export type AccessLogFormat = 'text' | 'json' | 'logged';
+
+export interface AccessLogOptions {
+  readonly format: AccessLogFormat;
+  /** The settings of the proxy. */
+  readonly defaults?: AccessLogContent | undefined;
+  /** Standard output or a file. */
+  readonly writer: { line(line: string): void } | null;
+  /** Gets the JSON line, whatever the format. */
+  readonly exporter?: { add(record: RequestRecord, json: string): void } | null;
+  /** The thread's own counters. */
+  readonly cells: SeriesHandle;
+  readonly random: () => number;
+}
+
+const serverErrors: readonly StatusRange[] = [{ from: 500, to: 599 }];
+
+export class AccessLog {
+  private readonly options: AccessLogOptions;
+  private readonly sampleRate: number;
+  private readonly template: string;
+  private readonly fields: ExtraFields | null;
+
+  constructor(options: AccessLogOptions) {
+    this.options = options;
+    this.sampleRate = options.defaults?.sampleRate ?? 1;
+    this.template = options.defaults?.format ?? '';
+    this.fields = compileFields(options.defaults?.fields ?? {}, '');
+  }
+
+  add(record: RequestRecord): void {
+    const { pathLog: path, ownerLog: owner } = record;
+    if (record.isLogged === false || (path?.enabled ?? owner?.enabled) === false) return;
+    let rate = path?.sampleRate ?? owner?.sampleRate ?? this.sampleRate;
+    if (rate < 1 && this.isKept(record)) rate = 1;
+    if (rate < 1 && this.options.random() >= rate) addOne(this.options.cells, threadCell.logLinesSampledOut);
+    else this.write(record, rate);
+  }
+
+  /** Whether the request is logged whatever the sample rate. */
+  private isKept(record: RequestRecord): boolean {
+    const { pathLog: path, ownerLog: owner, status } = record;
+    const { defaults } = this.options;
+    const slow = path?.keepSlowerThan ?? owner?.keepSlowerThan ?? defaults?.keepSlowerThan ?? 0;
+    if (slow > 0 && record.durationMs > slow) return true;
+    // A response that broke off has the status with which it began, or none.
+    const failure = status < 400 && record.error !== null && record.error !== 'ClientAbort' ? 502 : status;
+    for (const { from, to } of path?.keepStatuses ?? owner?.keepStatuses ?? defaults?.keepStatuses ?? serverErrors) {
+      if ((status >= from && status <= to) || (failure >= from && failure <= to)) return true;
+    }
+    return false;
+  }
+
+  private write(record: RequestRecord, rate: number): void {
+    const { format, writer, exporter } = this.options;
+    const stated = record.pathLog?.format ?? record.accessLogFormat;
+    const asJson = format === 'json' || (format === 'logged' && stated === '');
+    const json = asJson || exporter ? this.json(record, rate) : '';
+    writer?.line(asJson ? json : formatText(record, stated === '' ? this.template : stated));
+    exporter?.add(record, json);
+  }
+
+  private json(record: RequestRecord, rate: number): string {
+    let more = rate < 1 ? `,"easegress.sample_rate":${rate}` : '';
+    if (this.fields !== null) more += this.fields(record);
+    return formatJson(record, more + routeFields(record));
+  }
+}

@@ -1,0 +1,72 @@
+// Rotates the file of the access log by size: access.log becomes access.log.1, that one access.log.2, and the oldest is
+// replaced. Names have no dates, so a clock that jumps neither deletes nor overwrites a file.
+//
+// Every thread appends through its own descriptor and asks before each batch. The thread that gets the lock renames;
+// the others go on writing meanwhile, and notice by the inode that there is a new file.
+
+import { rename, stat } from 'node:fs/promises';
+
+export interface RotationOptions {
+  readonly file: string;
+  readonly maxBytes: number;
+  /** Rotated files to keep, at least one. */
+  readonly maxFiles: number;
+  /** One word that all threads share: 0, or 1 + the second in which a thread began to rotate. */
+  readonly lock: Int32Array;
+  /** Monotonic milliseconds, the same in all threads. */
+  readonly now: () => number;
+  readonly rotated: () => void;
+}
+
+/** A thread that crashed while it had the lock delays rotation for this long. */
+const lockSeconds = 30;
+
+export class LogRotation {
+  private readonly options: RotationOptions;
+
+  constructor(options: RotationOptions) {
+    this.options = options;
+  }
+
+  /** Rotates if `bytes` do not fit. Resolves to the inode that the name now has, or null if there is no such file. */
+  async makeRoom(bytes: number): Promise<bigint | null> {
+    const { lock, now } = this.options;
+    const found = await this.look(bytes);
+    if (!found.isFull) return found.inode;
+    const held = Atomics.load(lock, 0);
+    const mine = 1 + Math.floor(now() / 1000);
+    if (held !== 0 && mine - held < lockSeconds) return found.inode;
+    if (Atomics.compareExchange(lock, 0, held, mine) !== held) return found.inode;
+    try {
+      // Another thread may have rotated since the first look.
+      const again = await this.look(bytes);
+      if (!again.isFull) return again.inode;
+      await this.shift();
+      return null;
+    } finally {
+      Atomics.compareExchange(lock, 0, mine, 0);
+    }
+  }
+
+  private async look(bytes: number): Promise<{ readonly inode: bigint | null; readonly isFull: boolean }> {
+    const { file, maxBytes } = this.options;
+    const found = await stat(file, { bigint: true }).catch(ignoreMissing);
+    if (found === null) return { inode: null, isFull: false };
+    return { inode: found.ino, isFull: found.size > 0n && Number(found.size) + bytes > maxBytes };
+  }
+
+  /** Only moves files up to the first free number, so an attempt that keeps failing does not push them all out. */
+  private async shift(): Promise<void> {
+    const { file, maxFiles, rotated } = this.options;
+    let free = 1;
+    while (free < maxFiles && (await stat(`${file}.${free}`).catch(ignoreMissing)) !== null) free++;
+    for (let number = free; number > 1; number--) await rename(`${file}.${number - 1}`, `${file}.${number}`);
+    await rename(file, `${file}.1`);
+    rotated();
+  }
+}
+
+function ignoreMissing(error: unknown): null {
+  if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
+  throw error;
+}
