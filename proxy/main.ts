@@ -22,6 +22,7 @@ import {
   describeUnits,
   describeRequest,
 } from '#proxy/runtime/debug.ts';
+import { registerEasegressMetrics } from '#proxy/runtime/easegress-metrics.ts';
 import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
 import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
@@ -87,6 +88,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   const runtime = run.use(serving.runtime);
   taken = () => runtime.notReady();
   registerMetrics(metrics, serving);
+  if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);
   registerLimitMetrics(metrics, runtime.memory.budgets);
   registerDemandMetrics(metrics, serving.parts);

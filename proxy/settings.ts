@@ -133,6 +133,9 @@ export const proxySettingsSchema = z.strictObject({
   maxSeries: numberField(0, 1_000_000)
     .prefault('20000')
     .describe('maximum number of names, such as routes, with their own metrics; others are counted together'),
+  easegressMetrics: switchField
+    .prefault('false')
+    .describe('add the metrics of Easegress, such as httpserver_total_requests, to /metrics'),
 });
 
 export type ProxySettings = z.infer<typeof proxySettingsSchema>;

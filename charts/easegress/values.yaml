@@ -489,6 +489,8 @@ metrics:
   enabled: false
   # Annotations of that Service.
   annotations: {}
+  # Add the metrics of Easegress, such as `httpserver_total_requests`, to those of the proxies.
+  easegressNames: false
   # Settings for the Prometheus operator.
   serviceMonitor:
     # Create a ServiceMonitor for that Service.

@@ -27,6 +27,7 @@ import { createDataPlane } from './data-plane.ts';
 import { type AccessLogStart, openAccessLog } from './open-access-log.ts';
 import { createObserver } from '#proxy/records/observer.ts';
 import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
+import { easegressCounter } from '#proxy/records/easegress-counts.ts';
 import { PortTls } from './port-tls.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
@@ -68,6 +69,7 @@ export interface ThreadStart extends AccessLogStart {
   /** Idle timeout of tunnels in milliseconds; 0 disables it. */
   readonly tunnelIdle?: number;
   readonly limits?: Partial<ConnectionLimits>;
+  readonly easegressMetrics?: boolean;
   readonly firstPage: SharedArrayBuffer;
   readonly arena: SharedArrayBuffer;
   readonly cache: CacheMemory;
@@ -91,7 +93,8 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const tables = new TableRequests(answer);
   const accessLog = openAccessLog(start, { cells: series.thread, arena, log });
   const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
-  const observer = createObserver(series, accessLog.lines, [figures.counter]);
+  const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
+  const observer = createObserver(series, accessLog.lines, [figures.counter, ...optional]);
   const clock = { now: () => performance.now(), timer: runLater };
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;

@@ -169,6 +169,10 @@ export class SeriesTable {
     return new Map(this.rows(family).map((row) => [row.labelValue, requestsOf(row)]));
   }
 
+  row(name: string): Row | undefined {
+    return this.slots.get(name);
+  }
+
   rows(family: Family): Row[] {
     return [...this.slots.values()].filter((slot) => slot.family === family);
   }

@@ -30,16 +30,19 @@ export class FilterEvents {
   private readonly byUnit = new Map<string, ReadonlySet<string>>();
   /** How many units count into a name. Pipelines that call the same function share one. */
   private readonly users = new Map<string, number>();
+  private readonly countersOf: (unit: WireUnit) => readonly Counters[];
 
-  constructor(table: SeriesTable) {
+  /** `more` gives further slots that a unit needs for as long as it exists. */
+  constructor(table: SeriesTable, more?: (unit: WireUnit) => readonly Counters[]) {
     this.table = table;
+    this.countersOf = more === undefined ? countersOf : (unit) => [...countersOf(unit), ...more(unit)];
   }
 
   /** Name → slot, for the threads. */
   assign(units: readonly WireUnit[]): Record<string, number> {
     const slots: Record<string, number> = {};
     for (const unit of units) {
-      for (const { series, family, labels } of countersOf(unit)) {
+      for (const { series, family, labels } of this.countersOf(unit)) {
         const slot = this.table.assign(series, family, labels);
         if (slot !== null) slots[series] = slot;
       }
@@ -49,7 +52,7 @@ export class FilterEvents {
 
   /** What came of a change. */
   settle(accepted: readonly WireUnit[], removes: readonly string[]): void {
-    for (const unit of accepted) this.replace(unit.name, new Set(countersOf(unit).map(({ series }) => series)));
+    for (const unit of accepted) this.replace(unit.name, new Set(this.countersOf(unit).map(({ series }) => series)));
     for (const name of removes) this.replace(name, noSeries);
   }
 
@@ -73,7 +76,7 @@ export class FilterEvents {
 
 const noSeries: ReadonlySet<string> = new Set();
 
-interface Counters {
+export interface Counters {
   readonly series: string;
   readonly family: Family;
   /** As `SeriesTable.assign()` takes them. */

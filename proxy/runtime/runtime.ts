@@ -24,6 +24,7 @@ import { Addresses } from './addresses.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet.ts';
 import { Breakers } from './breakers.ts';
+import { easegressCounters } from './easegress-slots.ts';
 import { FilterEvents } from './filter-events.ts';
 import { LiveStates } from './live-states.ts';
 import { NamesInUse } from './names.ts';
@@ -46,6 +47,7 @@ export interface RuntimeSettings {
   readonly retryMs?: number;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;
+  readonly easegressMetrics?: boolean;
 }
 
 export interface RuntimeKit {
@@ -153,7 +155,7 @@ class MainRuntime implements Runtime {
     });
     this.threads = kit.threads((index) => this.fullStep(index), this.memory, this.pools);
     this.breakers = new Breakers(this.memory.arena);
-    this.events = new FilterEvents(kit.series);
+    this.events = new FilterEvents(kit.series, settings.easegressMetrics === true ? easegressCounters : undefined);
     const { addresses, names, resolver, events, memory } = this;
     this.planKit = { addresses, names, resolver, series: kit.series, events, memory, timer: kit.timer };
   }

@@ -60,6 +60,7 @@ export interface ServingSettings extends AccessLogStart {
   readonly deadline?: number;
   readonly tunnelIdle?: number;
   readonly maxSeries: number;
+  readonly easegressMetrics?: boolean;
   /** Overrides the default connection limits. It has no flag; tests use it to shorten timeouts. */
   readonly limits?: Partial<ConnectionLimits>;
   /** See RuntimeSettings. */

@@ -120,6 +120,9 @@ spec:
             {{- with $proxy.clusterNetworks }}
             - --cluster-networks={{ join "," . }}
             {{- end }}
+            {{- if (.Values.metrics).easegressNames }}
+            - --easegress-metrics=true
+            {{- end }}
             - --log-level={{ $proxy.logLevel }}
             - --log-format={{ $proxy.logFormat }}
             {{- range $proxy.extraArgs }}
