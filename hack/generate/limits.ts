@@ -41,6 +41,7 @@ import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { accessLogRows } from './access-log-limits.ts';
+import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
@@ -283,6 +284,7 @@ function connections(): Row[] {
 function processes(): Row[] {
   return [
     ...accessLogRows(size),
+    ...figureRows(size),
     [
       'cached responses of a proxy',
       `${size(defaultCacheBytes)}, or an eighth of the container's memory limit if that is less; in a Pod of the chart without a limit, at most a quarter of its request`,

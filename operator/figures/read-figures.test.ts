@@ -228,6 +228,7 @@ describe('bounds', () => {
   it('drop the quietest at the budget, say so, and make room for a route that becomes busy', async () => {
     const budget = 500_000;
     const fleet = fleetOf(1, budget);
+    fleet.send(requestTo('broken', { status: 503 }));
     fleet.send(requestTo('busy'), 1000);
     for (let n = 0; n < 2000; n++) fleet.send(requestTo(`quiet${n}`));
     await fleet.sweep();
@@ -243,7 +244,8 @@ describe('bounds', () => {
     const { rows, isPartial } = await fleet.read({ kinds: ['route'], limit: 2 });
     expect(rows.map(({ totals }) => totals.requests)).toEqual([1000, 300]);
     expect(isPartial).toBe(true);
-    expect((await fleet.one(listener)).totals.requests).toBe(9300);
+    expect((await fleet.one(listener)).totals.requests).toBe(9301);
+    expect((await fleet.one(routeOf('broken'))).totals.errors).toBe(1);
     fleet.clock.advance(920_000);
     await fleet.sweep();
     expect(fleet.usage.bytes).toBe(0);

@@ -61,7 +61,7 @@ async function select(table: MeterTable, query: FullQuery): Promise<{ names: str
     const list = lists.get(kind);
     if (list === undefined || (under !== null && !under.has(unit) && !under.has(from) && !under.has(owner))) return;
     // A route is ranked with its siblings, once.
-    const same = siblingsOf(table.find(unit, meter.name.part));
+    const same = kind === 'route' ? siblingsOf(table.find(unit, meter.name.part)) : [meter];
     if (same.length > 1 && list.hasSeen(same[0])) return;
     const rate = (window: RateWindow, column: number): number =>
       same.reduce((sum, one) => sum + one.rate(now, window, column), 0);

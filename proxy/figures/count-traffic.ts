@@ -10,7 +10,7 @@ import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/
 import type { MeterTable } from './meter-table.ts';
 import type { Sample } from './meter.ts';
 
-/** As long as the longest name of a filter's result. Custom filters can return any text. */
+/** Custom filters can return any text as their result. */
 const longestResult = 64;
 
 export class TrafficCounter implements RequestObserver {

@@ -159,6 +159,8 @@ export class MeterTable {
   }
 }
 
+/** What fails is worth keeping, even if it is quiet. */
 function rankOf(meter: Meter, now: number): number {
-  return Math.floor(Math.log2(meter.rate(now, 'm15', column.requests) + 1e-6));
+  const worth = meter.rate(now, 'm15', column.requests) + 100 * meter.rate(now, 'm15', column.failures);
+  return Math.floor(Math.log2(worth + 1e-6));
 }

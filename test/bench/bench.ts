@@ -1,6 +1,6 @@
 // `npm run bench`: our gateway beside nginx, haproxy, Caddy, Envoy and npm http-proxy, in interleaved rounds of one run.
 // `--check` judges and sets the exit code; `--short` is the quick form of `.ci/run --all`; `--only NAME,…` runs some of the
-// rows (those of rows.ts, and `idle`, `rest`, `memory`, `lookup`, `filters`, `functions`); `--write` puts the tables into the README.
+// rows (those of rows.ts, and `idle`, `rest`, `memory`, `lookup`, `filters`, `observer`, `functions`); `--write` puts the tables into the README.
 // `bench propagation` is in propagation.ts.
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { keepFigures } from '#test/support/figures.ts';
-import { judge, peersOfShortRun, type Measured } from './bars.ts';
+import { judge, looseFactor, peersOfShortRun, type Measured } from './bars.ts';
 import { makeCertificates } from './certificates.ts';
 import { runRow, type RowResult } from './contest.ts';
 import { measureAggregation } from './aggregation.ts';
@@ -19,6 +19,7 @@ import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
 import { measureKafka } from './kafka.ts';
 import { measureLookups } from './lookup.ts';
 import { measureMemory } from './memory.ts';
+import { measureObserver } from './observer.ts';
 import { startOrigin, type Origin } from './origin.ts';
 import type { Peer } from './peers/peer.ts';
 import { measureRest } from './rest.ts';
@@ -42,7 +43,7 @@ const { values, positionals } = parseArgs({
 const { short } = values;
 const rounds = Number(values.rounds ?? (short ? 3 : 5));
 const seconds = Number(values.seconds ?? (short ? 1 : 3));
-const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', 'functions'];
+const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', 'observer', 'functions'];
 
 if (positionals[0] === 'propagation') {
   const { runPropagation } = await import('./propagation.ts');
@@ -63,6 +64,8 @@ async function main(): Promise<number> {
   try {
     const functionsPass = !wanted('functions') || (await inlineFunctions(dir));
     if (values.only === 'functions') return values.check && !functionsPass ? 1 : 0;
+    const observerPasses = !wanted('observer') || (await observer(dir));
+    if (values.only === 'observer') return values.check && !observerPasses ? 1 : 0;
     await using origin = await startOrigin(dir);
     const results = await contests(dir, origin, wanted);
     if (short) await measureAgain(results, dir, origin);
@@ -91,7 +94,10 @@ async function main(): Promise<number> {
     console.log(`\n${verdictLines(verdicts, { loose: short })}`);
     const faults = results.flatMap((result) => result.faults);
     for (const fault of faults) console.log(`FAULT ${fault}`);
-    return values.check && (!functionsPass || faults.length > 0 || verdicts.some(({ passed }) => !passed)) ? 1 : 0;
+    return values.check &&
+      (!functionsPass || !observerPasses || faults.length > 0 || verdicts.some(({ passed }) => !passed))
+      ? 1
+      : 0;
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -142,6 +148,14 @@ async function inlineFunctions(dir: string): Promise<boolean> {
   const { text, passed } = await measureFunctions(dir, rounds, seconds);
   console.log(`\n${text}\n`);
   if (values.write) keepFigures('functions', text);
+  return passed;
+}
+
+async function observer(dir: string): Promise<boolean> {
+  console.log('row observer: metrics, figures and access log');
+  const { text, passed } = await measureObserver(dir, short ? looseFactor : 1);
+  console.log(`\n${text}\n`);
+  if (values.write) keepFigures('observer', text);
   return passed;
 }
 

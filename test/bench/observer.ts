@@ -1,0 +1,169 @@
+// What the metrics, the figures and the access log cost a finished request, in CPU of this process, with its collector and
+// the writes to a file. The least of several batches, because the machine is noisy. Also the memory of the figures, and
+// what a question about them costs.
+
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { trafficQuery } from '#proxy/contract/traffic.ts';
+import { openAccessLog } from '#proxy/data-plane/open-access-log.ts';
+import { mostFigureBytes, openFigures } from '#proxy/figures/open-figures.ts';
+import { logTo } from '#proxy/process/log.ts';
+import { SeriesPages, threadCell } from '#proxy/process/series.ts';
+import { SeriesTable } from '#proxy/process/series-table.ts';
+import { trimHeap } from '#proxy/process/trim.ts';
+import { createObserver } from '#proxy/records/observer.ts';
+import type { RequestRecord } from '#proxy/records/record.ts';
+import { familyOf, seriesFamilies } from '#proxy/records/series-names.ts';
+import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
+import { createArena, SharedArena } from '#proxy/threads/shared-arena.ts';
+import { FakeClock } from '#test/support/fake-clock.ts';
+import { measuredOn } from '#test/support/figures.ts';
+import { requestTo } from '#test/support/traffic.ts';
+
+interface Setup {
+  readonly title: string;
+  readonly routes: number;
+  readonly figures: boolean;
+  readonly log?: 'text' | 'json';
+}
+
+type Line = readonly [title: string, bar: string, value: string, passed: boolean | null];
+
+const barMicros = 4;
+const manyRoutes = 10_000;
+const batch = 20_000;
+const batches = 8;
+/** Requests between two turns of the event loop. */
+const perTurn = 100;
+const mebibyte = 1024 * 1024;
+
+const setups: readonly Setup[] = [
+  { title: 'metrics', routes: 10, figures: false },
+  { title: 'metrics and figures', routes: 10, figures: true },
+  { title: 'metrics, figures and the access log as text', routes: 10, figures: true, log: 'text' },
+  { title: 'metrics, figures and the access log as JSON', routes: 10, figures: true, log: 'json' },
+  { title: 'metrics, 10,000 routes in turn', routes: manyRoutes, figures: false },
+  { title: 'metrics and figures, 10,000 routes in turn', routes: manyRoutes, figures: true },
+];
+
+/** `slack` multiplies the bar of the time, for a machine that is not quiet. */
+export async function measureObserver(dir: string, slack = 1): Promise<{ text: string; passed: boolean }> {
+  keepRequestsYoung();
+  const lines: Line[] = [];
+  for (const setup of setups) {
+    const micros = await microsOf(setup, path.join(dir, 'observer.log'));
+    const isJudged = setup.log !== undefined;
+    const bar = isJudged ? `≤ ${barMicros * slack} µs` : '';
+    lines.push([setup.title, bar, `${micros.toFixed(2)} µs`, isJudged ? micros <= barMicros * slack : null]);
+  }
+  lines.push(...(await manyBusyRoutes()));
+  const table = lines.map(([title, bar, value, passed]) => {
+    return `| ${title} | ${bar} | ${value} | ${passed === null ? '' : passed ? 'PASS' : 'FAIL'} |`;
+  });
+  const head = [`Measured on ${measuredOn()}.`, '', '| figure | bar | value | |', '|---|---|---|---|'];
+  return { text: [...head, ...table].join('\n'), passed: lines.every(([, , , passed]) => passed !== false) };
+}
+
+async function microsOf({ routes, figures, log }: Setup, file: string): Promise<number> {
+  const records = recordsFor(routes);
+  const series = seriesFor(records);
+  const { counter } = openFigures({ series, now: () => performance.now(), timer: () => undefined });
+  const accessLog = openAccessLog(
+    { accessLog: log === undefined ? 'off' : file, accessLogFormat: log ?? 'text' },
+    { cells: series.thread, arena: new SharedArena(createArena(), () => undefined), log: logTo(() => undefined) },
+  );
+  const observer = createObserver(series, accessLog.lines, figures ? [counter] : []);
+  let least = Number.POSITIVE_INFINITY;
+  for (let round = 0; round < batches; round++) {
+    const before = process.cpuUsage();
+    for (let n = 0; n < batch; n++) {
+      observer.done(varied(records, round * batch + n));
+      if (n % perTurn === 0) await nextTurn();
+    }
+    const { user, system } = process.cpuUsage(before);
+    least = Math.min(least, (user + system) / batch);
+    await sleep(20);
+  }
+  await accessLog.close();
+  rmSync(file, { force: true });
+  const dropped = series.thread.cells[series.thread.base + threadCell.logLinesDropped];
+  if (dropped !== 0) throw new Error(`the access log dropped ${dropped} lines, so its cost would be too low`);
+  return least;
+}
+
+/** Every route has a request in every step of 15 minutes. */
+async function manyBusyRoutes(): Promise<Line[]> {
+  const records = recordsFor(manyRoutes);
+  const series = seriesFor(records);
+  const clock = new FakeClock();
+  const before = usedBytes();
+  const { counter, answer } = openFigures({ series, now: clock.now, timer: clock.timer });
+  for (let step = 0; step <= 60; step++) {
+    for (let n = 0; n < manyRoutes; n++) counter.done(varied(records, step * manyRoutes + n));
+    clock.advance(15_000);
+    while (clock.pending === 0) await nextTurn();
+  }
+  const bytes = usedBytes() - before;
+  const query = trafficQuery.parse({ history: true });
+  const { isPartial } = await answer(query);
+  const times: number[] = [];
+  for (let round = 0; round < 5; round++) {
+    const began = process.threadCpuUsage();
+    await answer(query);
+    const { user, system } = process.threadCpuUsage(began);
+    times.push((user + system) / 1000);
+  }
+  const memory = `${(bytes / mebibyte).toFixed(0)} MiB${isPartial ? '; the quietest were dropped' : ''}`;
+  return [
+    [
+      'memory of the figures, 10,000 busy routes',
+      `≤ ${mostFigureBytes / mebibyte} MiB`,
+      memory,
+      bytes <= mostFigureBytes,
+    ],
+    ['CPU for finding the 20 busiest of each kind among them', '', `${Math.min(...times).toFixed(0)} ms`, null],
+  ];
+}
+
+function recordsFor(routes: number): RequestRecord[] {
+  // Names of units come from JSON, so they are flat strings.
+  return Array.from({ length: routes }, (_, n) => {
+    const record = requestTo(`site-${n}`);
+    const { owner, rule, pipeline, traces, upstreams } = record;
+    return Object.assign(record, JSON.parse(JSON.stringify({ owner, rule, pipeline, traces, upstreams })) as object);
+  });
+}
+
+/** The next route, with a duration between 0.3 and 10 ms. */
+function varied(records: readonly RequestRecord[], n: number): RequestRecord {
+  const record = records[(n * 7919) % records.length] as RequestRecord;
+  record.durationMs = 0.3 + (n % 997) / 103;
+  record.time = 1.8e12 + n / 20;
+  return record;
+}
+
+function seriesFor(records: readonly RequestRecord[]): SeriesPages {
+  const table = new SeriesTable(1, { families: seriesFamilies, cap: 5 * manyRoutes, keepMs: 0, now: () => 0 });
+  const names = records.flatMap((one) => [
+    one.listener,
+    one.owner,
+    one.rule,
+    one.pipeline,
+    one.upstreams[0]?.upstream ?? '',
+  ]);
+  const slots = names.map((name) => {
+    const family = familyOf({ kind: name.slice(0, name.indexOf('/')), name });
+    return family === null ? null : table.assign(name, family, name);
+  });
+  const series = new SeriesPages(table.pages(0)[0] as SharedArrayBuffer);
+  for (const [index, page] of table.pages(0).entries()) series.addPage(index, page);
+  for (const [index, name] of names.entries()) series.assign(name, slots[index] ?? 0);
+  return series;
+}
+
+function usedBytes(): number {
+  trimHeap();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
