@@ -25,6 +25,8 @@ interface Kit {
   readonly cells: SeriesHandle;
   readonly arena: SharedArena;
   readonly log: Log;
+  /** Number of data threads. */
+  readonly threads: number;
 }
 
 export interface OpenAccessLog {
@@ -77,13 +79,14 @@ function openExporter(otlp: LogExport, { cells, log }: Kit): LogExporter {
 
 function openWriter(
   { accessLog: file, accessLogTuning }: AccessLogStart,
-  { cells, arena, log }: Kit,
+  { cells, arena, log, threads }: Kit,
 ): LogWriter | null {
   if (file === 'off') return null;
   const limits = accessLogTuning?.rotation ?? null;
   const rotated = (): void => addOne(cells, threadCell.logRotations);
   return new LogWriter({
     place: file,
+    isShared: threads > 1,
     rotation:
       limits && new LogRotation({ ...limits, file, lock: arena.counters('access log', 1), now: processNow, rotated }),
     counted(written, dropped) {

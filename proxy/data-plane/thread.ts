@@ -91,7 +91,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
   const cache = new CacheStore(start.cache, start.index);
   const tables = new TableRequests(answer);
-  const accessLog = openAccessLog(start, { cells: series.thread, arena, log });
+  const accessLog = openAccessLog(start, { cells: series.thread, arena, log, threads: start.count ?? 1 });
   const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
   const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
   const observer = createObserver(series, accessLog.lines, [figures.counter, ...optional]);

@@ -1,4 +1,16 @@
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  closeSync,
+  constants,
+  openSync,
+  readSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -74,6 +86,47 @@ describe('the writer of the access log', () => {
     await writer.close();
     expect([written, dropped, told]).toEqual([2, 2, ['ENOSPC', null]]);
     expect(readFileSync(file, 'utf8')).toBe('c\nd\n');
+  });
+
+  it('counts the lines that fitted on a full disk, and starts a new line after the torn one', () => {
+    // A limit on the size of files fills up like a disk. The script then makes room by removing the first line.
+    const script = `
+      import { readFileSync, writeFileSync } from 'node:fs';
+      import { LogWriter } from ${JSON.stringify(import.meta.resolve('./log-writer.ts'))};
+      const place = process.argv[1];
+      const writer = new LogWriter({ place, flushMs: 1, troubled() {}, counted(written, dropped) {
+        console.log(written, dropped);
+        if (dropped === 0) return;
+        writeFileSync(place, readFileSync(place).subarray(500));
+        writer.line('next');
+      } });
+      for (const letter of 'ab') writer.line(letter.repeat(499));`;
+    const command = ['-c', 'ulimit -f 1; exec "$@"', 'sh', process.execPath, '--input-type=module', '-e', script, file];
+    expect(execFileSync('sh', command, { encoding: 'utf8' })).toBe('1 1\n1 0\n');
+    expect(readFileSync(file, 'utf8')).toBe(`${'b'.repeat(12)}\nnext\n`);
+  });
+
+  it('keeps lines whole when threads share a pipe with a slow reader', async () => {
+    execFileSync('mkfifo', [file]);
+    const reader = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
+    const lines = ['a', 'b'].map((letter) => letter.repeat(700));
+    const writers = lines.map((line) => {
+      const writer = new LogWriter({ place: file, isShared: true, counted, troubled, flushMs: 1 });
+      for (let i = 0; i < 300; i++) writer.line(line);
+      return writer;
+    });
+    let text = '';
+    const piece = Buffer.alloc(8192);
+    const readPiece = (): number => {
+      const size = readSync(reader, piece);
+      text += piece.toString('utf8', 0, size);
+      return text.length;
+    };
+    await expect.poll(readPiece, { interval: 2, timeout: 20_000 }).toBe(600 * 701);
+    await Promise.all(writers.map((writer) => writer.close()));
+    closeSync(reader);
+    expect(new Set(text.trimEnd().split('\n'))).toEqual(new Set(lines));
+    expect([written, dropped]).toEqual([600, 0]);
   });
 
   it('tries a file that cannot be opened again with every batch', async () => {

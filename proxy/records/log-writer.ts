@@ -8,10 +8,13 @@
 import { close, fstatSync, openSync, write } from 'node:fs';
 import { accessLogLimits } from '#proxy/contract/access-log.ts';
 import type { LogRotation } from './log-rotation.ts';
+import { openWithoutBlocking, writePiece } from './shared-pipe.ts';
 
 export interface LogWriterOptions {
   /** `stdout`, or a file that is appended to. */
   readonly place: string;
+  /** Other threads write to the same place. */
+  readonly isShared?: boolean;
   readonly rotation?: LogRotation | null;
   /** Called with the numbers of lines written and dropped. */
   readonly counted: (written: number, dropped: number) => void;
@@ -39,6 +42,10 @@ export class LogWriter {
   private fd = -1;
   /** Of the open file, if it is rotated. */
   private inode: bigint | null = null;
+  /** Takes the place of `fd` for a shared pipe; otherwise -1. */
+  private pipe = -1;
+  /** The pipe is full. Writing resumes after a delay, or when the next batch has grown to `length`. */
+  private stalled: { readonly length: number; readonly resume: () => void } | null = null;
   private stale = false;
   /** A failed write has left part of a line in the file. */
   private torn = false;
@@ -87,7 +94,8 @@ export class LogWriter {
     this.length += batch.write(line, this.length, 'utf8');
     batch[this.length++] = lineEnd;
     this.lines++;
-    if (this.writing) return;
+    if (this.stalled !== null && this.length >= this.stalled.length) this.stalled.resume();
+    if (this.writing || this.lines === 0) return;
     if (this.length >= this.flushLength) this.flush();
     else this.timer ??= setTimeout(this.flush, this.flushMs);
   }
@@ -138,7 +146,9 @@ export class LogWriter {
     try {
       if (rotation && (await rotation.makeRoom(batch.length)) !== this.inode) this.stale = true;
       this.open();
-      this.write(this.torn ? Buffer.concat([Buffer.of(lineEnd), batch]) : batch, 0, lines);
+      const bytes = this.torn ? Buffer.concat([Buffer.of(lineEnd), batch]) : batch;
+      if (this.pipe === -1) this.write(bytes, 0, lines);
+      else this.writeToPipe(bytes, 0, lines);
     } catch (error) {
       this.fail(error);
       this.written(0, lines);
@@ -146,18 +156,23 @@ export class LogWriter {
   }
 
   private open(): void {
-    const { place, rotation } = this.options;
+    const { place, rotation, isShared } = this.options;
     if (this.stale) this.shut();
     if (this.fd !== -1) return;
     this.fd = place === 'stdout' ? 1 : openSync(place, 'a', 0o640);
     if (rotation) this.inode = fstatSync(this.fd, { bigint: true }).ino;
+    if (isShared === true) this.pipe = openWithoutBlocking(this.fd);
+    // The part of a line has stayed in the former file.
+    if (this.torn && place !== 'stdout') this.torn = fstatSync(this.fd).size > 0;
   }
 
   private shut(): void {
     this.stale = false;
     // A network file system may report a full disk here; without a callback that would end the thread.
     if (this.fd > 2) close(this.fd, (error) => error !== null && this.fail(error));
+    if (this.pipe !== -1) close(this.pipe);
     this.fd = -1;
+    this.pipe = -1;
   }
 
   private write(batch: Buffer, from: number, lines: number): void {
@@ -165,19 +180,47 @@ export class LogWriter {
       if (error?.code === 'EAGAIN' || error?.code === 'EINTR') {
         setTimeout(() => this.write(batch, from, lines), againMs);
       } else if (error !== null) {
-        const whole = countLineEnds(batch.subarray(this.torn ? 1 : 0, from));
-        if (from > 0) this.torn = batch[from - 1] !== lineEnd;
-        this.fail(error);
-        this.written(whole, lines - whole);
+        this.broken(error, batch.subarray(0, from), lines);
       } else if (from + written < batch.length) {
         this.write(batch, from + written, lines);
       } else {
-        if (this.failing) this.options.troubled(null);
-        this.failing = false;
-        this.torn = false;
-        this.written(lines, 0);
+        this.complete(lines);
       }
     });
+  }
+
+  private writeToPipe(batch: Buffer, from: number, lines: number): void {
+    let at = from;
+    try {
+      for (let written = -1; written !== 0 && at < batch.length; at += written)
+        written = writePiece(this.pipe, batch, at);
+    } catch (error) {
+      return this.broken(error, batch.subarray(0, at), lines);
+    }
+    if (at === batch.length) return this.complete(lines);
+    const resume = (): void => {
+      clearTimeout(timer);
+      this.stalled = null;
+      this.writeToPipe(batch, at, lines);
+    };
+    const timer = setTimeout(resume, againMs);
+    // A busy thread makes more lines between two timers than the pipe holds.
+    this.stalled = { length: this.length + this.flushLength / 2, resume };
+  }
+
+  private complete(lines: number): void {
+    if (this.failing) this.options.troubled(null);
+    this.failing = false;
+    this.torn = false;
+    this.written(lines, 0);
+  }
+
+  /** `sent` is the part of the batch that was written before the error. */
+  private broken(error: unknown, sent: Buffer, lines: number): void {
+    const whole = countLineEnds(sent.subarray(this.torn ? 1 : 0));
+    if (sent.length > 0) this.torn = sent.at(-1) !== lineEnd;
+    this.fail(error);
+    this.written(whole, lines - whole);
   }
 
   private fail(error: unknown): void {

@@ -1,0 +1,31 @@
+// A pipe that several threads write lines to, such as standard output in a container. When it is full, the kernel mixes
+// writes of more than PIPE_BUF bytes (pipe(7)), which tears lines. So a batch goes in pieces of whole lines below that
+// size. They are written synchronously without blocking, because a trip to the thread pool for each would cost too much.
+
+import { constants, fstatSync, openSync, writeSync } from 'node:fs';
+
+/** PIPE_BUF of Linux, the only system with several data threads. */
+const atomicBytes = 4096;
+const lineEnd = 10;
+
+/** A second descriptor for the pipe, so that others keep the mode of `fd`. -1 if it is no pipe or cannot be opened. */
+export function openWithoutBlocking(fd: number): number {
+  try {
+    return fstatSync(fd).isFIFO() ? openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK) : -1;
+  } catch {
+    // There is no /proc, or the pipe belongs to another user. Ordinary writes still work.
+    return -1;
+  }
+}
+
+/** Writes the next piece and returns its size; 0 if the pipe is full. A longer line is a piece by itself. */
+export function writePiece(fd: number, batch: Buffer, from: number): number {
+  const last = batch.lastIndexOf(lineEnd, from + atomicBytes - 1);
+  const end = 1 + (last >= from ? last : batch.indexOf(lineEnd, from));
+  try {
+    return writeSync(fd, batch, from, end - from);
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'EAGAIN') return 0;
+    throw error;
+  }
+}
