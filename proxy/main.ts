@@ -32,6 +32,7 @@ import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
 import { startServing } from '#proxy/runtime/serving.ts';
+import { answerAboutRequests } from '#proxy/sample/questions.ts';
 import { fileSource } from '#proxy/sources/file.ts';
 import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
@@ -92,6 +93,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   registerTlsMetrics(metrics, serving.series);
   registerLimitMetrics(metrics, runtime.memory.budgets);
   registerDemandMetrics(metrics, serving.parts);
+  answerAboutRequests(runtime, metrics);
   run.use(manageCache(serving, { log, metrics }));
   run.use(manageSharedData(serving, { metrics, admin }));
   run.use(watchDescriptors({ log, clients: serving.clients }));

@@ -145,6 +145,8 @@ export const rooms: Readonly<Record<string, Room>> = {
     packages: ['@opentelemetry/otlp-transformer', '@opentelemetry/resources'],
   },
   'proxy/records/access-log-settings.ts': { rooms: ['proxy/process', 'proxy/records', ...contract], packages: ['zod'] },
+  // The last failures and the live sample of requests, for the console.
+  'proxy/sample': { rooms: ['proxy/exchange', 'proxy/process/metrics.ts', 'proxy/records/record.ts', ...contract] },
   // Data threads, their messages to and from the main thread, and their shared memory.
   'proxy/threads': {
     rooms: [
@@ -173,6 +175,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/records',
       'proxy/requests',
       'proxy/router',
+      'proxy/sample',
       'proxy/threads',
       'proxy/upstream',
       ...contract,
@@ -342,6 +345,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Explains a request, and collects failures and samples from proxies.
   'operator/why': {
     rooms: [
+      'operator/status/status.ts',
       'operator/commands',
       'operator/compile',
       'operator/publish/ask-fleet.ts',
@@ -349,6 +353,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
+  'operator/why/router.ts': { rooms: ['operator/commands', 'proxy/data-plane/explain.ts'] },
   'operator/commands': {
     rooms: [
       'operator/nginx',

@@ -28,6 +28,7 @@ import { type AccessLogStart, openAccessLog } from './open-access-log.ts';
 import { createObserver } from '#proxy/records/observer.ts';
 import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
 import { easegressCounter } from '#proxy/records/easegress-counts.ts';
+import { RequestKeeper } from '#proxy/sample/request-keeper.ts';
 import { PortTls } from './port-tls.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
@@ -93,8 +94,9 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const tables = new TableRequests(answer);
   const accessLog = openAccessLog(start, { cells: series.thread, arena, log, threads: start.count ?? 1 });
   const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
+  const requests = new RequestKeeper(processNow);
   const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
-  const observer = createObserver(series, accessLog.lines, [figures.counter, ...optional]);
+  const observer = createObserver(series, accessLog.lines, [figures.counter, requests, ...optional]);
   const clock = { now: () => performance.now(), timer: runLater };
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
@@ -184,7 +186,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       trimHeap();
     },
     takeTable: (id, table) => tables.take(id, table),
-    answers: { traffic: figures.answer },
+    answers: { ...requests.answers, traffic: figures.answer },
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);
