@@ -1,7 +1,7 @@
 // What `npm start` prints about compiled units: a line per route, and requests to try.
 
 import { nameHeader } from '#operator/compile/functions/functions.ts';
-import { hostText } from '#operator/compile/host-matches.ts';
+import { hostText } from '#proxy/contract/host-text.ts';
 import type { AnyUnit, HostMatch, PathContent, RuleContent } from '#proxy/contract/units.ts';
 
 interface Route {

@@ -2,14 +2,25 @@
 // pipeline and to which endpoints. The objects are compiled here and the proxy's own router is asked, which is handed in,
 // because this half of the product does not know the other one. Without a port every listener is asked.
 
-import type { AnyUnit, Unit } from '#proxy/contract/units.ts';
-import { hostName } from '#proxy/primitives/host-name.ts';
 import { ipVersion } from '#proxy/primitives/ip.ts';
-import { unitsOnPath, type ExplainedUpstream, type Explanation, type Question } from '#proxy/contract/explanation.ts';
+import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/contract/explanation.ts';
 import type { StatesPage } from '#proxy/contract/live-state.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import { commandFields, readArguments, settingField } from './arguments.ts';
-import { callsOf, callText, type FunctionCall } from './function-calls.ts';
+import {
+  askListeners,
+  concernedObjects,
+  headerOf,
+  hostOf,
+  isServed,
+  keyOfTitle,
+  placeOf,
+  waitsFor,
+  type Explain,
+  type ListenerAnswer,
+} from './explain-request.ts';
+import { callText } from './function-calls.ts';
 import { claimsOf, hostsOfListener } from './host-claims.ts';
 import { judge } from './judge.ts';
 import type { PlacedFinding } from './placed-finding.ts';
@@ -18,9 +29,6 @@ import { debugAddresses, readStates } from './read-debug.ts';
 import { readInput } from './read-input.ts';
 import { stateLines } from './state-lines.ts';
 import type { Terminal } from './terminal.ts';
-
-/** `listener` is the name of a unit. */
-export type Explain = (units: ReadonlyMap<string, AnyUnit>, listener: string, question: Question) => Explanation;
 
 export const explainFields = {
   ...commandFields,
@@ -31,12 +39,9 @@ export const explainFields = {
   ),
 };
 
-interface Answer extends Explanation {
-  readonly url: string;
+interface Answer extends ListenerAnswer {
   /** The existing hosts, listed when no owner has the requested one. */
   readonly hosts: readonly string[];
-  /** Absent if the pipeline calls no function. */
-  readonly functions?: readonly FunctionCall[];
   /** About the objects that take part. */
   readonly findings: readonly PlacedFinding[];
   /** With `--debug`: the live states on the path of the request. */
@@ -46,7 +51,8 @@ interface Answer extends Explanation {
 export async function explainCommand(argv: readonly string[], terminal: Terminal, explain: Explain): Promise<number> {
   const asked = readArguments(explainFields, argv, terminal, { several: ['--header'], words: 1 });
   const { method, ip, output } = asked.settings;
-  const place = readPlace(asked.words[0] ?? '');
+  const place = placeOf(asked.words[0] ?? '');
+  if (place === null) throw new SettingsError('missing HOST/PATH, as in `easegress explain a.test/path`');
   const headers = (asked.several.get('--header') ?? []).map(readHeader);
   const input = await readInput(asked, terminal);
   tellUnread(input, terminal);
@@ -54,33 +60,16 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const judged = judge({ ...input, judged: new Set(input.keys) }, terminal.now);
   const { units, findings } = judged;
   const all = new Map([...units].map(([name, { unit }]) => [name, unit]));
-  const listeners = [...all.values()].filter((unit) => unit.kind === 'listener').filter((unit) => suits(unit, place));
-  const answers = listeners.toSorted(byPort).map((listener): Answer => {
-    const port = portOf(listener);
-    const { protocol } = listener.content;
-    const usual = port === (protocol === 'https' ? 443 : 80);
-    const authority = usual ? place.host : `${place.host}:${port}`;
-    const question = { method, authority, target: place.target, scheme: protocol, headers, ip } as const;
-    const explanation = explain(all, listener.name, question);
-    const url = `${protocol}://${authority}${place.target}`;
-    const hosts = explanation.owner === null ? hostsOfListener(all, listener.name) : [];
-    const functions = callsOf(all.get(explanation.pipeline?.name ?? ''));
-    const called = functions.length === 0 ? {} : { functions };
-    return {
-      url,
-      ...explanation,
-      ...called,
-      hosts,
-      findings: concerned(explanation, findings),
-      ...onPath(explanation, live),
-    };
-  });
-  // A listener without the host is of little interest if another one serves it.
-  const claimed = answers.filter(({ owner }) => owner !== null);
-  const shown = claimed.length > 0 ? claimed : answers;
+  const request = { place, method, headers, ip };
+  const shown = askListeners(all, request, explain).map((answer): Answer => ({
+    ...answer,
+    hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],
+    findings: concerned(answer, findings),
+    ...onPath(answer, live),
+  }));
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
   const none = `nothing listens${where}; no object defines a listener for it`;
-  const stated = claimed.length > 0 ? [] : claimsOf(place.host, input, judged);
+  const stated = shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, judged);
   const text = (): string => {
     const said = shown.length === 0 ? `${none}\n` : shown.map((one) => textOf(one, method, terminal.now())).join('\n');
     return stated.length === 0
@@ -110,76 +99,22 @@ function isWell(answers: readonly Answer[]): boolean {
   return answers.some(isServed) && answers.every((one) => isServed(one) || one.status === 404);
 }
 
-/** A response generated by the gateway is an error, except for a redirect or a response about the gateway itself. */
-function isServed(answer: Answer): boolean {
-  const { status, pipeline, functions = [] } = answer;
-  if (status !== null) return status < 400;
-  const pools = pipeline?.upstreams ?? [];
-  return pools.every((one) => one.usable || waitsFor(answer, one)) && functions.every(({ stopped }) => !stopped);
-}
-
-/** Requests wait for the instances of a function. */
-function waitsFor({ functions = [] }: Answer, { name }: ExplainedUpstream): boolean {
-  return functions.some(({ upstreams }) => upstreams.includes(name));
-}
-
-interface Place {
-  readonly host: string;
-  readonly port: number | null;
-  readonly scheme: 'http' | 'https' | null;
-  readonly target: string;
-}
-
-/** A host with a path, or a whole URL. The path stays as it was typed, since dots and escapes decide. */
-function readPlace(text: string): Place {
-  const read = /^(?:(https?):\/\/)?(\[[\da-fA-F:.]+\]|[^/:?#\s]+)(?::(\d{1,5}))?(\/[^#\s]*|\?[^#\s]*)?(?:#\S*)?$/i.exec(
-    text,
-  );
-  const [, scheme, host, port, target = '/'] = read ?? [];
-  if (host === undefined || hostName(host) === '')
-    throw new SettingsError('missing HOST/PATH, as in `easegress explain a.test/path`');
-  const named = scheme === undefined ? null : scheme.toLowerCase() === 'https' ? 'https' : 'http';
-  return {
-    // As a client sends it.
-    host: hostName(host),
-    port: port === undefined ? null : Number(port),
-    scheme: named,
-    target: target.startsWith('/') ? target : `/${target}`,
-  };
-}
-
 export function readHeader(text: string): [name: string, value: string] {
-  const [, name, value] = /^([!#$%&'*+.^_`|~\w-]+):\s*(.*)$/.exec(text) ?? [];
-  if (name === undefined || value === undefined) {
+  const header = headerOf(text);
+  if (header === null) {
     throw new SettingsError(`--header: ${JSON.stringify(text)} is invalid; expected a name and a value such as X-A:1`);
   }
-  return [name, value];
-}
-
-/** As clients name it: a proxy may bind another one. */
-function portOf({ name }: Unit<'listener'>): number {
-  return Number(name.slice(name.lastIndexOf(':') + 1));
-}
-
-function suits(listener: Unit<'listener'>, { port, scheme }: Place): boolean {
-  if (port !== null && portOf(listener) !== port) return false;
-  return scheme === null || listener.content.protocol === scheme;
-}
-
-function byPort(a: Unit<'listener'>, b: Unit<'listener'>): number {
-  return portOf(a) - portOf(b) || (a.name < b.name ? -1 : 1);
+  return header;
 }
 
 /** Findings of the objects behind the owner and the pipeline, and of those that these name: the fault may be there. */
 function concerned({ origins, pipeline }: Explanation, findings: readonly PlacedFinding[]): PlacedFinding[] {
-  const names = new Set(origins);
+  const keys = origins.map(keyOfTitle);
   const [, namespace, name] = pipeline?.name.split('/') ?? [];
-  if (name !== undefined) names.add(`Pipeline ${namespace}/${name}`);
-  const isAbout = ({ object }: PlacedFinding): boolean =>
-    names.has(`${object.kind} ${object.namespace}/${object.name}`);
-  for (const { message } of findings.filter(isAbout))
-    for (const [named] of message.matchAll(/\b[A-Z][A-Za-z]+ [\w.-]+\/[\w.-]+/g)) names.add(named);
-  return findings.filter(isAbout);
+  if (name !== undefined) keys.push(`Pipeline/${namespace}/${name}`);
+  const byObject = Map.groupBy(findings, ({ object }) => keyOf(object));
+  const about = concernedObjects(keys, (key) => byObject.get(key) ?? []);
+  return findings.filter(({ object }) => about.has(keyOf(object)));
 }
 
 function textOf(answer: Answer, method: string, now: number): string {

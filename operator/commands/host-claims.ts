@@ -2,7 +2,7 @@
 
 import type { AnyUnit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
-import { hostText } from '#operator/compile/host-matches.ts';
+import { hostText } from '#proxy/contract/host-text.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { Judgement } from './judge.ts';
 import { whyNotOurs } from './not-ours.ts';
@@ -12,24 +12,42 @@ import type { Input } from './read-input.ts';
 /** The maximum number of lines shown. */
 const most = 20;
 
+/** The kinds that claimsByObject() reads. */
+export const claimingKinds = ['FunctionSpec', 'HTTPServer', 'Ingress', 'IngressClass', 'KnativeIngress'];
+
+interface Claim {
+  readonly object: RawObject;
+  /** Null = its findings say why, if it has any. */
+  readonly reason: string | null;
+}
+
 /** Explains why each object that declares the host does not serve it, as far as the objects show. */
 export function claimsOf(host: string, input: Input, { findings, units, statuses }: Judgement): string[] {
-  const why = whyNotOurs(input.objects, input.compiler);
+  return claimsByObject(host, { ...input, units, statuses }).flatMap(({ object, reason }) => {
+    const title = `${object.kind} ${object.namespace}/${object.name}`;
+    if (reason !== null) return [`${title}: ${reason}`];
+    const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
+    return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
+  });
+}
+
+export function claimsByObject(
+  host: string,
+  { objects, compiler, units, statuses }: Pick<Input, 'objects' | 'compiler'> & Omit<Judgement, 'findings'>,
+): Claim[] {
+  const why = whyNotOurs(objects, compiler);
   const served = listenersByOrigin(units);
   const asked = hostName(host);
-  const stating = input.objects.filter((object) => hostsOf(object).some((stated) => covers(stated, asked)));
-  return stating.slice(0, most).flatMap((object) => {
-    const title = `${object.kind} ${object.namespace}/${object.name}`;
+  const stating = objects.filter((object) => hostsOf(object).some((stated) => covers(stated, asked)));
+  return stating.slice(0, most).map((object) => {
     const reason = why(object);
-    if (reason !== null) return [`${title}: not served here: ${reason}`];
+    if (reason !== null) return { object, reason: `not served here: ${reason}` };
     // One that is refused may still have its hosts, which answer 503.
     const refused = statuses
       .get(keyOf(object))
       ?.conditions.some(({ type, status }) => type === 'Accepted' && status === 'False');
     const listeners = refused === true ? undefined : served.get(keyOf(object));
-    if (listeners !== undefined) return [`${title}: served on ${[...listeners].join(', ')}`];
-    const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
-    return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
+    return { object, reason: listeners === undefined ? null : `served on ${[...listeners].join(', ')}` };
   });
 }
 

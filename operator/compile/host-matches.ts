@@ -40,20 +40,3 @@ function hostMatch(text: string): HostMatch {
   const bare = host.replace(/^\[(.*)\]$/, '$1');
   return bare.startsWith('*') ? { kind: 'suffix', value: bare.slice(1) } : { kind: 'exact', value: bare };
 }
-
-/** As a person would write it, with `~` before an expression. */
-export function hostText({ kind, value }: HostMatch): string {
-  switch (kind) {
-    case 'exact':
-      return value;
-    case 'suffix':
-    case 'label':
-      return `*${value}`;
-    case 'prefix':
-      return `${value}*`;
-    case 'regexp':
-      return `~${value}`;
-    default:
-      return kind satisfies never;
-  }
-}

@@ -27,6 +27,7 @@ export interface Control extends AsyncDisposable {
   readonly questions: FleetQuestions;
   readonly store: Store;
   readonly compiler: Compiler;
+  readonly compiling: CompilerOptions;
   readonly statuses: StatusTable;
   readonly loop: Loop;
   readonly purges: Purges;
@@ -113,6 +114,7 @@ export async function startControl({
     questions,
     store,
     compiler,
+    compiling: compiling ?? { portMode: 'files' },
     statuses,
     loop,
     purges,

@@ -88,8 +88,13 @@ export interface Explanation {
   readonly target: string | null;
   /** The owner's paths up to the one that takes the request, each with its verdict. */
   readonly considered: readonly string[];
+  /** The same as data, including later paths. Of too many, those that come closest to matching. */
+  readonly routes: readonly ConsideredRoute[];
+  readonly routesOmitted: number;
   /** Other owners that claim the host. */
   readonly others: readonly string[];
+  /** The names of their units. */
+  readonly rivals: readonly string[];
 }
 
 /** The pipelines and upstreams whose live states concern the request. */

@@ -1,7 +1,6 @@
-// Explains what would serve a request and why, for /debug/explain?url=http://a.test:8080/b&method=GET and the command
-// `easegress explain`. It uses the real router, first for the result and then with each path alone for the reasons, so its
-// output always matches the traffic. It builds the routing tables for each question, so it is not for the hot path. It does
-// not check client certificates or SNI.
+// Explains what would serve a request and why, for /debug/explain?url=http://a.test:8080/b&method=GET, the command
+// `easegress explain` and the console. It uses the real router, so its output always matches the traffic. It builds the
+// routing tables for each question, so it is not for the hot path. It does not check client certificates or SNI.
 
 import type {
   ExplainedCertificate,
@@ -10,15 +9,13 @@ import type {
   Explanation,
   Question,
 } from '#proxy/contract/explanation.ts';
-import {
-  unitKinds,
-  type Origin,
-  type OwnerContent,
-  type PathContent,
-  type PipelineContent,
-  type RuleContent,
-  type UnitContent,
-  type UnitKind,
+import type {
+  Origin,
+  OwnerContent,
+  PipelineContent,
+  RuleContent,
+  UnitContent,
+  UnitKind,
 } from '#proxy/contract/units.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
@@ -33,10 +30,11 @@ import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
 import { explainCertificate } from './explain-certificate.ts';
+import { considerRoutes, mayHaveHost, mostLines, refusalTexts, withoutShare } from './explain-routes.ts';
 import { isAcmeChallenge } from '#proxy/requests/request-rules.ts';
 import { hostOwnerOf } from './routes.ts';
 
-/** A unit as received from the operator or as returned by compile. */
+/** A unit as accepted from the operator or as returned by compile. */
 interface ReadUnit {
   readonly kind: string;
   readonly name: string;
@@ -47,9 +45,6 @@ interface ReadUnit {
 type Units = ReadonlyMap<string, ReadUnit>;
 type Rule = CompiledRule<PipelineContent>;
 type Router = OwnerRouter<PipelineContent>;
-
-/** Maximum number of lines per list. */
-const most = 200;
 
 /** `query` is the query of the page, `portOffset` the number that the proxy adds to all ports. */
 export function explainRequest(
@@ -92,7 +87,7 @@ export function explain(units: Units, listener: string, question: Question): Exp
 
 function explainServing(units: Units, listener: string, question: Question): Explanation {
   const head = headOf(question);
-  const routers = routersOf(units, listener);
+  const routers = routersOf(units, listener, question.authority);
   const table = new HostTable<PipelineContent>();
   for (const router of routers) table.set(router);
   const asked = { units, routers, listener, head, ip: question.ip, scheme: question.scheme };
@@ -153,6 +148,9 @@ function explained(found: Found): Explanation {
   applyRoute(match, sent, ip, { version: '1.1', peer: {} });
   const redirected = refusal === null && found.scheme !== 'https' && !isAcmeChallenge(match.text);
   const redirect = redirected ? (match.path?.redirect ?? null) : null;
+  const rivals = rivalsOf(found);
+  const losing = (name: string): string =>
+    `${name} (${originsOf(units, name).join(', ')}): also claims the host, but ${owner.name} takes precedence`;
   return {
     answer: redirect === null ? answerOf(refusal, slot?.name ?? null) : `${redirect.status}: redirected to HTTPS`,
     status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
@@ -166,8 +164,9 @@ function explained(found: Found): Explanation {
     before: owner.content.before,
     after: owner.content.after,
     target: match.path === null ? null : sent.target,
-    considered: consider(found),
-    others: claimants(found),
+    ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
+    others: cut(rivals.map(losing)),
+    rivals: rivals.slice(0, mostLines),
   };
 }
 
@@ -191,17 +190,9 @@ function originsOf(units: Units, name: string): string[] {
 
 function answerOf(refusal: ProxyErrorCode | null, pipeline: string | null): string {
   if (refusal === null) return `served by ${pipeline ?? ''}`;
-  return `${proxyErrors[refusal].status}: ${verdicts[refusal] ?? refusal}`;
+  const texts: Partial<Record<ProxyErrorCode, string>> = refusalTexts;
+  return `${proxyErrors[refusal].status}: ${texts[refusal] ?? refusal}`;
 }
-
-/** Texts for errors of the router. */
-const verdicts: Partial<Record<ProxyErrorCode, string>> = {
-  NoRoute: 'no path matches',
-  MethodNotAllowed: 'the path matches, but not the method',
-  ConditionFailed: 'the path matches, but not its header or query conditions',
-  IpDenied: 'the address is not allowed',
-  RouteUnavailable: 'the path matches, but its pipeline cannot be used',
-};
 
 function pipelineOf(units: Units, slot: PipelineSlot<PipelineContent>): ExplainedPipeline {
   const { filters = [], flow = [] } = slot.current ?? {};
@@ -247,77 +238,31 @@ function addressesOf(units: Units, live: string | null): { shown: string[]; usab
 }
 
 function cut(lines: string[]): string[] {
-  return lines.length > most ? [...lines.slice(0, most), `and ${lines.length - most} more`] : lines;
-}
-
-/** Runs the router with each path alone. */
-function consider({ units, owner, match, head, ip }: Found): string[] {
-  const lines: string[] = [];
-  /** The selected path leaves some of its requests to this one. */
-  let shared = false;
-  const scratch = new RouteMatch<PipelineContent>();
-  const open = { ...owner.content, rules: [], precedence: owner.precedence, ipFilter: null };
-  for (const name of owner.ruleNames) {
-    const content = contentOf(units.get(name), 'rule');
-    if (content === null) {
-      lines.push(`${name}: is unavailable, so its hosts answer 503`);
-      continue;
-    }
-    const ask = (rule: Rule): ProxyErrorCode | null => compileOwner(owner.name, open, [rule]).route(head, ip, scratch);
-    if (ask(closedRule(name, content)) === 'NoRoute') {
-      lines.push(`${name}: is for other hosts`);
-      continue;
-    }
-    for (const [index, path] of content.paths.entries()) {
-      if (lines.length >= most) return [...lines, 'and more'];
-      const taken = match.rule?.name === name && match.path?.index === index;
-      const code = ask(
-        compileRule(name, { ...content, paths: [withoutShare(path)] }, slotOf(units), owner.content.semantics),
-      );
-      const other = shared ? `shares the requests, with ${path.pipeline ?? '503'}` : 'would match too';
-      const verdict = taken ? 'selected' : code === null ? other : (verdicts[code] ?? code);
-      lines.push(`${name} path ${index} (${textOfPath(path)}): ${verdict}`);
-      if (!(taken || shared) || owner.content.semantics !== 'ordered') continue;
-      shared = (path.share?.rest ?? 0) > 0;
-      if (!shared) return lines;
-    }
-  }
-  return lines;
-}
-
-/** Of paths that share requests at random, the explanation always follows the first. */
-function withoutShare({ share: _share, ...path }: PathContent): PathContent {
-  return path;
-}
-
-/** The condition as in the object. Without one, any path matches. */
-function textOfPath({ path, pathPrefix, pathRegexp, methods, headers, queries, share }: PathContent): string {
-  const where = [path, pathPrefix && `${pathPrefix}*`, pathRegexp && `~${pathRegexp}`].filter((text) => text !== '');
-  const which = [...methods, ...headers.map(({ key }) => `header ${key}`), ...queries.map(({ key }) => `query ${key}`)];
-  if (share !== undefined) which.push(`weight ${share.weight}`);
-  return [where.join(' or ') || 'any path', ...which].join(', ').slice(0, 200);
+  return lines.length > mostLines ? [...lines.slice(0, mostLines), `and ${lines.length - mostLines} more`] : lines;
 }
 
 /** Owners that would get the request without this one. */
-function claimants({ units, routers, owner, head }: Found): string[] {
-  const lines: string[] = [];
-  for (const router of routers) {
-    if (router === owner || router.content.challenges === true) continue;
+function rivalsOf({ routers, owner, head }: Found): string[] {
+  const rivals = routers.filter((router) => {
+    if (router === owner || router.content.challenges === true) return false;
     const alone = new HostTable<PipelineContent>();
     alone.set(router);
-    if (alone.choose(head.authority) === null) continue;
-    lines.push(
-      `${router.name} (${originsOf(units, router.name).join(', ')}): also claims the host, but ${owner.name} takes precedence`,
-    );
-  }
-  return cut(lines.toSorted());
+    return alone.choose(head.authority) !== null;
+  });
+  return rivals.map(({ name }) => name).toSorted();
 }
 
-function routersOf(units: Units, listener: string): Router[] {
+/** Only with the rules that may be for the host, so that a question stays cheap among thousands of hosts. */
+function routersOf(units: Units, listener: string, authority: string): Router[] {
   const slot = slotOf(units);
   return ofKind(units, 'owner').flatMap(({ unit, content }) => {
     if (content.listener !== listener) return [];
-    const rules = content.rules.map((name) => ruleOf(units, name, { slot, semantics: content.semantics }));
+    const names = content.rules.filter((name) => {
+      const rule = contentOf(units.get(name), 'rule');
+      return rule === null || mayHaveHost(rule, authority);
+    });
+    if (names.length === 0) return [];
+    const rules = names.map((name) => ruleOf(units, name, { slot, semantics: content.semantics }));
     return [compileOwner(unit.name, content, rules)];
   });
 }
@@ -351,10 +296,8 @@ function ofKind<K extends UnitKind>(units: Units, kind: K): { unit: ReadUnit; co
 }
 
 function contentOf<K extends UnitKind>(unit: ReadUnit | undefined, kind: K): UnitContent<K> | null {
-  if (unit?.kind !== kind) return null;
-  const parsed = unitKinds[kind].content.safeParse(unit.content);
-  // Type-safe because the schema of the kind has checked it.
-  return parsed.success ? (parsed.data as UnitContent<K>) : null;
+  // Type-safe because compile made the unit, or the proxy checked it against the schema of its kind.
+  return unit?.kind === kind ? (unit.content as UnitContent<K>) : null;
 }
 
 function headOf({ method, target, authority, scheme, headers }: Question): RequestHead {
@@ -365,5 +308,6 @@ function headOf({ method, target, authority, scheme, headers }: Question): Reque
 
 function nothing(answer: string): Explanation {
   const none = { status: null, listener: null, owner: null, certificate: null, origins: [], rule: null, path: null };
-  return { answer, ...none, pipeline: null, before: null, after: null, target: null, considered: [], others: [] };
+  const lists = { considered: [], routes: [], routesOmitted: 0, others: [], rivals: [] };
+  return { answer, ...none, pipeline: null, before: null, after: null, target: null, ...lists };
 }

@@ -1,0 +1,126 @@
+// Explains a request for the console, from the units that the operator has compiled. It asks the same router as
+// `easegress explain`. No request is sent, and no filter runs.
+
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { AnyUnit, Origin } from '#proxy/contract/units.ts';
+import { ipVersion } from '#proxy/primitives/ip.ts';
+import {
+  askListeners,
+  concernedObjects,
+  headerOf,
+  hostOf,
+  isServed,
+  placeOf,
+  type ListenerAnswer,
+  type Request,
+} from '#operator/commands/explain-request.ts';
+import { claimingKinds, claimsByObject } from '#operator/commands/host-claims.ts';
+import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { ObjectStatus } from '#operator/status/status.ts';
+import { originsOf } from './origins.ts';
+import { loadRouter } from './router.ts';
+import { stepsOf, summaryOf } from './steps.ts';
+import type { BadInput, Why, WhyAnswer, WhyQuestion } from './types.ts';
+
+export interface WhyKit {
+  readonly compiler: Pick<Compiler, 'units' | 'diagnostics'>;
+  readonly compiling: CompilerOptions;
+  readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
+  readonly store: { list(kind: string): readonly RawObject[] };
+  /** What the proxy in this process adds to all ports. A URL may then name either port. */
+  readonly portOffset?: number;
+}
+
+const maxUrl = 8_192;
+const maxHeaders = 100;
+const maxHeaderText = 32_768;
+
+export async function explainWhy(kit: WhyKit, question: WhyQuestion): Promise<Why | { bad: BadInput }> {
+  const request = requestOf(question);
+  if ('bad' in request) return request;
+  const explain = await loadRouter();
+  const units = kit.compiler.units();
+  const all = new Map<string, AnyUnit>();
+  for (const [name, { unit }] of units) all.set(name, unit);
+  const answers = askListeners(all, { ...request, portOffset: kit.portOffset ?? 0 }, explain);
+  const isClaimed = answers.some(({ owner }) => owner !== null);
+  return {
+    method: request.method,
+    answers: answers.map((answer) => answerOf(kit, answer)),
+    claims: isClaimed ? [] : claimsOf(kit, hostOf(request)),
+  };
+}
+
+function requestOf(question: WhyQuestion): Request | { bad: BadInput } {
+  const url = question.url.trim();
+  if (url.length > maxUrl) return bad('url', `the URL has ${url.length} characters; use at most ${maxUrl}`);
+  const place = placeOf(url);
+  if (place === null)
+    return bad('url', `${quoted(url)} is not a URL; enter a host and a path, such as shop.example/cart`);
+  const method = (question.method ?? '').trim().toUpperCase() || 'GET';
+  if (!/^[!#$%&'*+.^`|~\w-]{1,64}$/.test(method)) {
+    return bad('method', `${quoted(method)} is not a method; enter one such as GET or POST`);
+  }
+  const ip = (question.ip ?? '').trim() || '127.0.0.1';
+  if (ipVersion(ip) === 0) return bad('ip', `${quoted(ip)} is not an IP address; enter one such as 192.0.2.1`);
+  const lines = (question.headers ?? []).map((line) => line.trim()).filter((line) => line !== '');
+  if (lines.length > maxHeaders || lines.join('').length > maxHeaderText) {
+    return bad('headers', `there are too many headers; use at most ${maxHeaders}, with ${maxHeaderText} characters`);
+  }
+  const headers = lines.map(headerOf);
+  const wrong = headers.indexOf(null);
+  // The line may hold a credential, so the message does not repeat it.
+  if (wrong !== -1)
+    return bad('headers', `header ${wrong + 1} is invalid; enter a name and a value, such as X-Canary: 1`);
+  return { place, method, ip, headers: headers.filter((header) => header !== null) };
+}
+
+function answerOf(kit: WhyKit, answer: ListenerAnswer): WhyAnswer {
+  const units = kit.compiler.units();
+  const steps = stepsOf(answer, units);
+  const objects = steps.flatMap((step) => step.objects);
+  return {
+    url: answer.url,
+    isServed: isServed(answer),
+    status: answer.status,
+    summary: summaryOf(answer),
+    steps,
+    routes: answer.routes.map((route) => ({ ...route, objects: originsOf(units, [route.rule]) })),
+    routesOmitted: answer.routesOmitted,
+    rivals: answer.rivals.map((owner) => ({ owner, objects: originsOf(units, [owner]) })),
+    findings: [...concernedObjects(objects.map(keyOf), (key) => findingsOf(kit, key))].flatMap((key) =>
+      findingsOf(kit, key),
+    ),
+  };
+}
+
+/** Kinds without a status have only the findings of compile. */
+function findingsOf({ statuses, compiler }: WhyKit, key: string): readonly Diagnostic[] {
+  return statuses.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
+}
+
+function claimsOf(kit: WhyKit, host: string): Why['claims'] {
+  const objects = claimingKinds.flatMap((kind) => kit.store.list(kind));
+  const claims = claimsByObject(host, {
+    objects,
+    compiler: kit.compiling,
+    units: kit.compiler.units(),
+    statuses: kit.statuses.all,
+  });
+  return claims.map(({ object: { kind, namespace, name }, reason }) => {
+    const object: Origin = { kind, namespace, name };
+    const found = findingsOf(kit, keyOf(object)).map(({ path, message }) =>
+      path === '' ? message : `${path}: ${message}`,
+    );
+    return { object, reasons: reason !== null ? [reason] : found.length > 0 ? found : ['produces no routes'] };
+  });
+}
+
+function bad(field: BadInput['field'], message: string): { bad: BadInput } {
+  return { bad: { field, message, position: null } };
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text.slice(0, 80));
+}

@@ -1,0 +1,206 @@
+// Tells for each route of an owner whether it takes a request, and why not. It runs the real router with each path alone.
+
+import type { ConsideredRoute } from '#proxy/contract/explanation.ts';
+import { hostText } from '#proxy/contract/host-text.ts';
+import type { HostMatch, PathContent, PipelineContent, RuleContent } from '#proxy/contract/units.ts';
+import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
+import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import { headerText, queryValue } from '#proxy/primitives/request-path.ts';
+import { RouterBuildError } from '#proxy/router/build-error.ts';
+import { compileHost, hostOf } from '#proxy/router/host.ts';
+import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import { RouteMatch } from '#proxy/router/route-match.ts';
+import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
+
+export interface Routed {
+  readonly owner: OwnerRouter<PipelineContent>;
+  readonly match: RouteMatch<PipelineContent>;
+  readonly head: RequestHead;
+  readonly ip: string;
+  readonly rule: (name: string) => RuleContent | null;
+  readonly slot: (name: string) => PipelineSlot<PipelineContent>;
+}
+
+export interface Considered {
+  readonly considered: readonly string[];
+  readonly routes: readonly ConsideredRoute[];
+  readonly routesOmitted: number;
+}
+
+type Verdict = ConsideredRoute['verdict'];
+type Judged = Pick<ConsideredRoute, 'verdict' | 'reason'>;
+
+/** The maximum length of a list. */
+export const mostLines = 200;
+/** Paths that are tried alone, besides the selected one. Each takes some tens of microseconds. */
+const mostTried = 2_000;
+
+/** Texts for errors of the router. */
+export const refusalTexts = {
+  NoRoute: 'no path matches',
+  MethodNotAllowed: 'the path matches, but not the method',
+  ConditionFailed: 'the path matches, but not its header or query conditions',
+  IpDenied: 'the address is not allowed',
+  RouteUnavailable: 'the path matches, but its pipeline cannot be used',
+} as const satisfies Partial<Record<ProxyErrorCode, string>>;
+
+export function considerRoutes(routed: Routed): Considered {
+  const { owner, match } = routed;
+  const all: ConsideredRoute[] = [];
+  let tried = 0;
+  let untried = 0;
+  /** The last path that took requests leaves some of them to the next one. */
+  let shared = false;
+  for (const rule of owner.ruleNames) {
+    const content = routed.rule(rule);
+    if (content === null) {
+      all.push({
+        rule,
+        path: null,
+        match: '',
+        verdict: 'unavailable',
+        reason: 'is unavailable, so its hosts answer 503',
+      });
+      continue;
+    }
+    if (!mayHaveHost(content, routed.head.authority) || askAlone(routed, closedRule(rule, content)) === 'NoRoute') {
+      all.push({ rule, path: null, match: textOfHosts(content.hosts), verdict: 'host', reason: 'is for other hosts' });
+      continue;
+    }
+    for (const [index, path] of content.paths.entries()) {
+      const taken = match.rule?.name === rule && match.path?.index === index;
+      if (!taken && ++tried > mostTried) {
+        untried++;
+        continue;
+      }
+      const judged: Judged = taken ? selected(path) : judgePath(routed, { rule, content, path, shared });
+      all.push({ rule, path: index, match: textOfPath(path), ...judged });
+      if (taken || judged.verdict === 'shares') {
+        shared = owner.content.semantics === 'ordered' && (path.share?.rest ?? 0) > 0;
+      }
+    }
+  }
+  const routes = closest(all);
+  const considered = linesOf(all, owner.content.semantics === 'ordered');
+  return { considered, routes, routesOmitted: all.length + untried - routes.length };
+}
+
+/** False only if the rule is certainly for other hosts. It is much cheaper than building the rule. */
+export function mayHaveHost({ hosts }: RuleContent, authority: string): boolean {
+  const asked = hostOf(authority);
+  return hosts.length === 0 || hosts.some((host) => host.kind !== 'exact' || compileHost(host).value === asked);
+}
+
+/** Of paths that share requests at random, the explanation always follows the first. */
+export function withoutShare({ share: _share, ...path }: PathContent): PathContent {
+  return path;
+}
+
+function selected({ share }: PathContent): Judged {
+  if (share === undefined || share.rest === 0) return { verdict: 'selected', reason: 'takes the request' };
+  return { verdict: 'selected', reason: `takes ${share.weight} of ${share.weight + share.rest} such requests` };
+}
+
+interface Candidate {
+  readonly rule: string;
+  readonly content: RuleContent;
+  readonly path: PathContent;
+  readonly shared: boolean;
+}
+
+function judgePath(routed: Routed, { rule, content, path, shared }: Candidate): Judged {
+  const { head, ip, owner } = routed;
+  const ask = (variant: PathContent): ProxyErrorCode | null => {
+    const alone = { ...content, ipFilter: variant === path ? content.ipFilter : null, paths: [withoutShare(variant)] };
+    return askAlone(routed, compileRule(rule, alone, routed.slot, owner.content.semantics));
+  };
+  const fits = (variant: PathContent): boolean => [null, 'RouteUnavailable'].includes(ask(variant));
+  const bare = { ...path, methods: [], headers: [], queries: [], ipFilter: null };
+  try {
+    if (!fits(bare)) return { verdict: 'path', reason: 'the path does not match' };
+    if (!fits({ ...bare, methods: path.methods })) {
+      return { verdict: 'method', reason: `the method is ${head.method}; expected ${path.methods.join(' or ')}` };
+    }
+    const unmet = unmetConditions(path, head, (conditions) => fits({ ...bare, ...conditions }));
+    if (unmet !== '') return { verdict: 'condition', reason: unmet };
+    const code = ask(path);
+    if (code === 'IpDenied') return { verdict: 'address', reason: `\`ipFilter\` does not allow ${ip}` };
+    if (code !== null) return { verdict: 'unavailable', reason: refusalTexts.RouteUnavailable };
+  } catch (error) {
+    if (!(error instanceof RouterBuildError)) throw error;
+    return { verdict: 'unavailable', reason: 'the rule cannot be built, so its hosts answer 503' };
+  }
+  if (shared) return { verdict: 'shares', reason: `shares the requests, with ${path.pipeline ?? '503'}` };
+  if (routed.match.path === null) return { verdict: 'shadowed', reason: 'matches, but the request is refused before' };
+  const winner = owner.content.semantics === 'ordered' ? 'an earlier' : 'a more specific or earlier';
+  return { verdict: 'shadowed', reason: `matches too, but ${winner} path wins` };
+}
+
+/** '' if the request meets them. */
+function unmetConditions(path: PathContent, head: RequestHead, fits: (only: Partial<PathContent>) => boolean): string {
+  const sorts = [
+    { field: 'headers', noun: 'header', read: (key: string) => headerText(head.headers.get(key.toLowerCase()) ?? '') },
+    { field: 'queries', noun: 'query parameter', read: (key: string) => queryValue(head.target, key) },
+  ] as const;
+  const unmet = sorts.flatMap(({ field, noun, read }) => {
+    if (path[field].length === 0 || fits({ [field]: path[field] })) return [];
+    const failing = path[field].slice(0, 20).filter((condition) => !fits({ [field]: [condition] }));
+    if (failing.length === 0) return [`a condition on a ${noun} is not met`];
+    return failing.slice(0, 3).map(({ key, values, regexp }) => {
+      const expected = [...values.slice(0, 5).map(quoted), ...(regexp === '' ? [] : [`a match of ${quoted(regexp)}`])];
+      const found = read(key);
+      return `the ${noun} ${key} is ${found === '' ? 'missing' : quoted(found)}; expected ${expected.join(' or ')}`;
+    });
+  });
+  return unmet.join(', and ');
+}
+
+function askAlone({ owner, head, ip }: Routed, rule: CompiledRule<PipelineContent>): ProxyErrorCode | null {
+  const open = { ...owner.content, rules: [], precedence: owner.precedence, ipFilter: null };
+  return compileOwner(owner.name, open, [rule]).route(head, ip, new RouteMatch<PipelineContent>());
+}
+
+const distances: Partial<Record<Verdict, number>> = { selected: 0, shares: 0, path: 2, host: 3 };
+
+/** The routes that come closest to matching, in their original order. */
+function closest(all: readonly ConsideredRoute[]): readonly ConsideredRoute[] {
+  if (all.length <= mostLines) return all;
+  const distance = ({ verdict }: ConsideredRoute): number => distances[verdict] ?? 1;
+  const kept = new Set(all.toSorted((a, b) => distance(a) - distance(b)).slice(0, mostLines));
+  return all.filter((route) => kept.has(route));
+}
+
+const shortTexts: Partial<Record<Verdict, string>> = {
+  selected: 'selected',
+  shadowed: 'would match too',
+  path: refusalTexts.NoRoute,
+  method: refusalTexts.MethodNotAllowed,
+  address: refusalTexts.IpDenied,
+};
+
+/** Where the order decides, the lines end with the last path that takes such requests. */
+function linesOf(all: readonly ConsideredRoute[], isOrdered: boolean): string[] {
+  const last = isOrdered ? all.findLastIndex(({ verdict }) => verdict === 'selected' || verdict === 'shares') : -1;
+  const told = last === -1 ? all : all.slice(0, last + 1);
+  const lines = closest(told).map(({ rule, path, match, verdict, reason }) => {
+    return `${rule}${path === null ? '' : ` path ${path} (${match})`}: ${shortTexts[verdict] ?? reason}`;
+  });
+  return told.length > lines.length ? [...lines, 'and more'] : lines;
+}
+
+/** The condition as in the object. Without one, any path matches. */
+function textOfPath({ path, pathPrefix, pathRegexp, methods, headers, queries, share }: PathContent): string {
+  const where = [path, pathPrefix && `${pathPrefix}*`, pathRegexp && `~${pathRegexp}`].filter((text) => text !== '');
+  const which = [...methods, ...headers.map(({ key }) => `header ${key}`), ...queries.map(({ key }) => `query ${key}`)];
+  if (share !== undefined) which.push(`weight ${share.weight}`);
+  return [where.join(' or ') || 'any path', ...which].join(', ').slice(0, 200);
+}
+
+function textOfHosts(hosts: readonly HostMatch[]): string {
+  return hosts.slice(0, 10).map(hostText).join(', ').slice(0, 200);
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text.slice(0, 80));
+}
