@@ -25,8 +25,8 @@ interface Kit {
   readonly cells: SeriesHandle;
   readonly arena: SharedArena;
   readonly log: Log;
-  /** Number of data threads. */
-  readonly threads: number;
+  /** Number of data threads. Default: 1. */
+  readonly threads?: number;
 }
 
 export interface OpenAccessLog {
@@ -79,7 +79,7 @@ function openExporter(otlp: LogExport, { cells, log }: Kit): LogExporter {
 
 function openWriter(
   { accessLog: file, accessLogTuning }: AccessLogStart,
-  { cells, arena, log, threads }: Kit,
+  { cells, arena, log, threads = 1 }: Kit,
 ): LogWriter | null {
   if (file === 'off') return null;
   const limits = accessLogTuning?.rotation ?? null;
