@@ -63,7 +63,7 @@ export async function start(
   }
   const flags = ['--files', files, '--state-dir', join(dir, 'operator'), '--listen', '127.0.0.1:0'];
   const settings = readOperatorSettings(
-    [...flags, '--admin', '127.0.0.1:0', '--debug-port', '0', '--function-gateway', '127.0.0.1'],
+    [...flags, '--admin', '127.0.0.1:0', '--debug-port', '0', '--function-gateway', '127.0.0.1', '--console'],
     {},
   );
   const printStatus = (line: string): void => {
@@ -184,6 +184,9 @@ function welcome(operator: Operator, children: readonly Child[], files: string):
     ),
     '',
     ...(examples.length === 0 ? [] : ['try:', ...examples.map((line) => `  ${line}`), '']),
+    `console: ${operator.consoleLink ?? ''}`,
+    `  The link works once. For another one: node operator/cli.ts console --debug 127.0.0.1:${operator.debugPort}`,
+    '',
     `operator pages: http://127.0.0.1:${operator.debugPort}/debug`,
     ...children.map(
       ({ name, adminPort, debugPort }) =>

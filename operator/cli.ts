@@ -9,6 +9,7 @@ import { isMainThread, workerData } from 'node:worker_threads';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
 import type { Terminal } from './commands/terminal.ts';
+import type { OpenConsole } from './startup/open-console.ts';
 
 const usage = `easegress: a service gateway
 
@@ -21,6 +22,7 @@ const usage = `easegress: a service gateway
   easegress compile -f PATH         print the units that proxies would receive
   easegress status                  show which objects are served, and which proxies are behind
   easegress explain HOST/PATH       show which rule would serve a request, and why
+  easegress console                 print a link to the web console
   easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
   easegress migrate nginx           show which Ingresses of ingress-nginx can move here
   easegress compare [flags]         show how the answers of an old and a new gateway differ
@@ -42,6 +44,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
   status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
   explain: explainRequest,
+  console: runConsoleCommand,
   purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
   migrate: async (argv) => (await import('./commands/migrate/migrate.ts')).migrateCommand(argv, terminal),
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
@@ -143,6 +146,13 @@ async function runRunnerCommand(argv: readonly string[]): Promise<number> {
   return runRunner(settings);
 }
 
+async function runConsoleCommand(argv: readonly string[]): Promise<number> {
+  const { consoleCommand } = await import('./commands/console.ts');
+  const { onShutdown } = await import('#proxy/process/shutdown.ts');
+  const shutdown = onShutdown(() => process.exit(1));
+  return consoleCommand(argv, terminal, shutdown.signal).finally(() => shutdown[Symbol.dispose]());
+}
+
 /** The objects are compiled by one half and the question is answered by the other. */
 async function explainRequest(argv: readonly string[]): Promise<number> {
   const { explainCommand } = await import('./commands/explain.ts');
@@ -165,7 +175,10 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   if (files === '') return complain('easegress run: set the folder or file with manifests, as in -f config/samples', 2);
   if (more) return complain('easegress run: -f can only be used once; put the files into one folder', 2);
   const { takeIngressFlags } = await import('./settings/ingress.ts');
-  const { ingress, rest: ofProxy } = takeIngressFlags(rest, process.env);
+  const { takeSettings } = await import('#proxy/process/flags.ts');
+  const { consoleSettingsSchema } = await import('./settings/console.ts');
+  const { settings: web, rest: others } = takeSettings(consoleSettingsSchema, rest, process.env);
+  const { ingress, rest: ofProxy } = takeIngressFlags(others, process.env);
   const useless = await remoteFlag(ofProxy);
   if (useless !== undefined)
     return complain(`easegress run: ${useless} is only for \`easegress proxy\`; run includes its operator`, 2);
@@ -178,6 +191,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { registerPages } = await import('./startup/debug-pages.ts');
   const { folderSource } = await import('./startup/open-source.ts');
   const { functionsOfFolder, gatewayOf } = await import('./startup/open-functions.ts');
+  const { announceConsole, openConsole } = await import('./startup/open-console.ts');
   const { runProxy } = await import('#proxy/main.ts');
   const { acceptLocalPurges } = await import('./purge/local-purges.ts');
   const { policyFlags } = await import('#proxy/runner/settings.ts');
@@ -198,18 +212,24 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   if (!units.some(({ unit }) => unit.kind === 'owner')) {
     log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
   }
+  let opened: OpenConsole | null = null;
   try {
+    const shown = { control, compiling, portOffset: settings.portOffset, now: () => Date.now() };
+    if (web.console !== null) opened = await openConsole(web.console, { source: shown, cluster: null, log });
+    if (opened !== null) announceConsole(opened.link, settings.logFormat, log);
     const source = (): UnitSource => localSource(control.sessions, settings.name, log);
     await runProxy(settings, {
       log,
       source,
       tellsRejections: true,
-      pages(admin) {
+      pages(admin, metrics) {
+        opened?.register(admin, metrics);
         registerPages(admin, control);
         acceptLocalPurges(admin, control);
       },
     });
   } finally {
+    await opened?.[Symbol.asyncDispose]();
     await control[Symbol.asyncDispose]();
   }
   return 0;
@@ -248,6 +268,7 @@ async function showVersion(): Promise<number> {
 async function showHelp(argv: readonly string[]): Promise<number> {
   const { describeFlags } = await import('#proxy/process/flags.ts');
   const { operatorSettingsSchema } = await import('./settings/settings.ts');
+  const { consoleFields } = await import('./settings/console.ts');
   const { ingressSettingsSchema } = await import('./settings/ingress.ts');
   const { proxySettingsSchema } = await import('#proxy/settings.ts');
   const { runnerSettingsSchema } = await import('#proxy/runner/settings.ts');
@@ -257,7 +278,7 @@ async function showHelp(argv: readonly string[]): Promise<number> {
     operator: describeFlags(operatorSettingsSchema),
     proxy: describeFlags(proxySettingsSchema),
     runner: describeFlags(runnerSettingsSchema),
-    run: `${describeFlags(ingressSettingsSchema.extend(proxySettingsSchema.shape), {
+    run: `${describeFlags(ingressSettingsSchema.extend(consoleFields).extend(proxySettingsSchema.shape), {
       without: remoteSettings,
       first: [['-f, --files PATH', 'folder or file with manifests']],
     })}\n${atTerminal}\n`,

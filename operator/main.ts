@@ -11,6 +11,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
 import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
+import { openCluster } from './kubernetes/open-cluster.ts';
 import type { PushServer } from './publish/server.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
 import { nginxOptionsOf } from './settings/ingress.ts';
@@ -21,6 +22,7 @@ import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
 import { watchDefaultCertificate } from './startup/default-certificate-watch.ts';
 import type { OperatorKit } from './startup/kit.ts';
 import { openAdmission } from './startup/open-admission.ts';
+import { announceConsole, openConsole } from './startup/open-console.ts';
 import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
 import { openFunctions } from './startup/open-functions.ts';
 import { openIdentity } from './startup/open-identity.ts';
@@ -36,6 +38,8 @@ export interface Operator extends AsyncDisposable {
   readonly push: PushServer;
   readonly adminPort: number;
   readonly debugPort: number;
+  /** Null if the console is off. */
+  readonly consoleLink: string | null;
 }
 
 export interface OperatorOptions {
@@ -80,6 +84,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });
   openPurges(settings, control, kit);
   openMonitoring(settings, fleet, parts);
+  const consoleLink = await openOperatorConsole(settings, parts);
 
   const { yields } = fleet;
   notReady = () => (yields() ? `the watches on the API server have stalled: ${cluster?.stalled().join(', ')}` : null);
@@ -91,6 +96,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
     push,
     adminPort: admin.port,
     debugPort: admin.debugPort,
+    consoleLink,
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   };
 }
@@ -130,6 +136,20 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, 
   registerUnitsPage(admin, control);
 }
 
+/** Returns the link to the console, or null if it is off. */
+async function openOperatorConsole(settings: OperatorSettings, kit: FleetKit): Promise<string | null> {
+  const { client, control, admin, metrics, log, run } = kit;
+  if (settings.console === null) return null;
+  const now = (): number => client?.serverClock.now() ?? Date.now();
+  const source = { control, compiling: compilerOptionsOf(settings), portOffset: 0, now };
+  const access =
+    client === null ? null : await openCluster(settings.kubeconfig, process.env, Date.now, settings.context);
+  const cluster = access === null ? null : { access, proxyNamespace: settings.podNamespace };
+  const opened = run.use(await openConsole(settings.console, { source, cluster, log }));
+  opened.register(admin, metrics);
+  return opened.link;
+}
+
 /** `easegress operator`: runs until a signal asks it to shut down. */
 export async function runOperator(settings: OperatorSettings): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
@@ -139,7 +159,8 @@ export async function runOperator(settings: OperatorSettings): Promise<void> {
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));
   const { signal } = shutdown;
   try {
-    await using _operator = await startOperator(settings, { log, signal });
+    await using operator = await startOperator(settings, { log, signal });
+    if (operator.consoleLink !== null) announceConsole(operator.consoleLink, settings.logFormat, log);
     if (!signal.aborted)
       await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
   } catch (error) {

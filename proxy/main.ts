@@ -46,8 +46,8 @@ export interface ProxyOptions {
   readonly log?: Log;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;
-  /** Registers the debug pages of other components in the process. */
-  readonly pages?: (admin: Admin) => void;
+  /** Registers the debug pages and metrics of other components in the process. */
+  readonly pages?: (admin: Admin, metrics: Metrics) => void;
   /** Data threads keep ending. Default: the process ends. */
   readonly fatal?: (error: Error) => void;
 }
@@ -105,7 +105,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   // Without data threads it would end the process.
   if (settings.threads > 0) admin.action('crash-thread', () => crashThread(runtime));
   admin.debug('explain', (query) => describeRequest(runtime, settings.portOffset, query));
-  options.pages?.(admin);
+  options.pages?.(admin, metrics);
   const source = run.use((options.source ?? sourceOf)(settings, log));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
   await source.start(runtime);

@@ -356,6 +356,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   'operator/why/router.ts': { rooms: ['operator/commands', 'proxy/data-plane/explain.ts'] },
   'operator/commands': {
     rooms: [
+      'operator/console',
       'operator/nginx',
       'operator/purge/messages.ts',
       'operator/compile',
@@ -427,6 +428,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   // Flags and environment variables of the operator, and the options that each part derives from them.
   'operator/settings': {
     rooms: [
+      'operator/console/local-guard.ts',
       'operator/knative/options.ts',
       'operator/nginx',
       'operator/compile',

@@ -41,6 +41,7 @@ import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { accessLogRows } from './access-log-limits.ts';
+import { consoleRows } from './console-limits.ts';
 import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
@@ -73,6 +74,9 @@ ${table(head, processes())}
 ## Functions and WebAssembly
 
 ${table(head, [...functionRows(size), ...wasmRows(size)])}
+## Console
+
+${table(head, consoleRows(size))}
 ## Objects
 
 The conditions of an object report exceeded limits, and \`easegress validate\` reports them beforehand. The last column applies

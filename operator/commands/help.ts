@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { describeFlags } from '#proxy/process/flags.ts';
 import { commandFields } from './arguments.ts';
 import { compareFields } from './compare/compare.ts';
+import { consoleSettings } from './console.ts';
 import { explainFields } from './explain.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { purgeSettings } from './purge.ts';
@@ -41,6 +42,12 @@ Shows, sets or deletes the shared data of a WasmHost filter through the debug po
 Exit code 1 if the proxy refuses, 2 for incorrect usage.
 
 ${describeFlags(wasmSettings, { first: [['-f, --files PATH', 'for apply-data: YAML or JSON file with keys and values']] })}`,
+  console: `easegress console [flags]
+
+Prints a link to the web console, which signs one browser in. Without --debug it uses the cluster that kubectl uses, and
+keeps running: it forwards a port to the operator, and sends the token of your kubeconfig with each request.
+
+${describeFlags(consoleSettings)}`,
   purge: `easegress purge [KIND/]NAME [flags]
 
 Removes cached responses of a Pipeline, or of httpserver/NAME or globalfilter/NAME, from all proxies. Without --debug it uses

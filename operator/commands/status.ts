@@ -1,6 +1,7 @@
 // `easegress status`: accepted objects, unresolved references, what runs where, and which proxies lag and why. Exits
 // with 1 if any object is not served as specified.
 
+import { intendedReasons } from '#operator/status/conditions.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, readArguments } from './arguments.ts';
 import { judge, type Judgement } from './judge.ts';
@@ -69,11 +70,8 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   return unread > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
 }
 
-/** States that are no errors: an unreferenced object, and a function that is idle or stopped. */
-const intended: ReadonlySet<string> = new Set(['Unused', 'ScaledToZero', 'Stopped']);
-
 function isWrong({ conditions, outdated }: ObjectRow): boolean {
-  return outdated || conditions.some(({ status, reason }) => status !== 'True' && !intended.has(reason));
+  return outdated || conditions.some(({ status, reason }) => status !== 'True' && !intendedReasons.has(reason));
 }
 
 function isBehind({ state, rejected }: ProxyRow): boolean {

@@ -15,12 +15,13 @@ export interface ConsoleReads {
   '/api/overview': { query: Record<string, never>; response: Overview };
   /** `focus` is the id of a node; the graph then only has what leads to it and away from it. */
   '/api/graph': { query: { window?: WindowName; focus?: string; limit?: number }; response: TrafficGraph };
-  /** `id` is the id of a node. */
+  /** `id` is the id of a node, or `all` for all traffic that the person may see. */
   '/api/figures': { query: { id: string }; response: NodeFigures };
   '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };
-  '/api/failures': { query: Record<string, never>; response: RequestList };
+  /** `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client left. */
+  '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
   '/api/proxies': { query: Record<string, never>; response: ProxyList };
@@ -82,9 +83,15 @@ export interface Coverage {
   readonly missing: readonly { readonly proxy: string; readonly reason: string }[];
 }
 
-export interface Traffic {
+export interface Rate {
   readonly rate: number;
+  /** Status 400 or above, or no response. */
   readonly errorRate: number;
+  /** Those of the errors that are not the client's fault: status 500 or above, or broken off. */
+  readonly failureRate: number;
+}
+
+export interface Traffic extends Rate {
   /** Null without requests. */
   readonly p50: number | null;
   readonly p99: number | null;
@@ -133,7 +140,7 @@ export interface GraphEdge {
   readonly traffic: Traffic | null;
 }
 
-/** The busiest routes (`limit`: default 20, at most 100), filled up with idle ones. */
+/** Failing routes, then the busiest, then idle ones (`limit`: default 20, at most 100). */
 export interface TrafficGraph {
   readonly now: number;
   readonly window: WindowName;
@@ -148,7 +155,7 @@ export type Percentile = 'p25' | 'p50' | 'p75' | 'p95' | 'p98' | 'p99' | 'p999';
 
 export interface NodeFigures {
   readonly node: GraphNode;
-  readonly windows: Readonly<Record<WindowName, { readonly rate: number; readonly errorRate: number }>>;
+  readonly windows: Readonly<Record<WindowName, Rate>>;
   /** Null without recent requests. */
   readonly latency: Readonly<Record<Percentile, number>> | null;
   /** These are totals since the proxies started. */
@@ -156,17 +163,17 @@ export interface NodeFigures {
   readonly errors: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** Status code → responses. */
+  /** Status code → responses of the last one to two minutes. */
   readonly codes: Readonly<Record<string, number>>;
   /** Oldest first, at equal intervals. */
   readonly history: readonly HistoryPoint[];
+  /** Null if no request failed in the last minute. */
+  readonly failingForSeconds: number | null;
   readonly coverage: Coverage;
 }
 
-export interface HistoryPoint {
+export interface HistoryPoint extends Rate {
   readonly time: number;
-  readonly rate: number;
-  readonly errorRate: number;
   /** Null without requests. */
   readonly meanMs: number | null;
 }
@@ -305,6 +312,14 @@ export interface RequestRow {
   readonly traceId: string;
   /** `layer` is for example `listener`, `router`, `pipeline` or `upstream`. */
   readonly failure: { readonly layer: string; readonly code: string; readonly detail: string } | null;
+  /** The last filters that ran, and the last attempts at servers. */
+  readonly steps: readonly { readonly filter: string; readonly result: string; readonly durationMs: number }[];
+  readonly attempts: readonly {
+    readonly endpoint: string;
+    readonly status: number;
+    readonly durationMs: number;
+    readonly error: string;
+  }[];
 }
 
 /** Newest first, at most 100. 403 if the person may see no live requests at all. */
@@ -323,7 +338,8 @@ export interface ProxyRow {
   readonly version: string;
   /** Version of the push protocol. Empty if unknown. */
   readonly protocol: string;
-  readonly state: 'current' | 'updating' | 'not responding';
+  /** `connected`: it answers, but only the replica that serves it knows whether it is current. */
+  readonly state: 'current' | 'updating' | 'connected' | 'not responding';
   /** Units that it could not build, each with the reason. */
   readonly rejected: readonly { readonly unit: string; readonly message: string }[];
 }

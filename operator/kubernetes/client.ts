@@ -24,6 +24,8 @@ export interface ApiRequest {
   readonly silenceMs?: number;
   /** Use a new connection, because a keep-alive one may have died silently. */
   readonly alone?: boolean;
+  /** Sent instead of the cluster's token. Use a client without a certificate, which would take precedence. */
+  readonly token?: string;
 }
 
 /** An error response from the API server. */
@@ -166,7 +168,8 @@ class Client implements ApiClient {
       accept: request.accept ?? 'application/json',
       'user-agent': 'easegress',
     };
-    if (access.token !== '') headers['authorization'] = `Bearer ${access.token}`;
+    const { token = access.token } = request;
+    if (token !== '') headers['authorization'] = `Bearer ${token}`;
     if (text !== null) {
       headers['content-type'] = request.contentType ?? 'application/json';
       headers['content-length'] = text.length;

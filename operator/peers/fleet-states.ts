@@ -3,6 +3,7 @@
 
 import { fleetTopics, isFull, mergeValues, readValues, type FleetState } from '#proxy/contract/fleet-topics.ts';
 import { reportedState, type StatesPage } from '#proxy/contract/live-state.ts';
+import type { AskFleet } from '#operator/publish/ask-fleet.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { FleetSharing } from './fleet-sharing.ts';
 
@@ -11,9 +12,17 @@ const answerMs = 2_000;
 const maxAgeMs = 45_000;
 
 export async function describeStates(sessions: Sessions, fleet: FleetSharing | null): Promise<StatesPage> {
-  const topic = fleetTopics.states;
   const shared = fleet?.recent('states', maxAgeMs) ?? [];
-  const parts = proxiesOf(shared) > sessions.count ? shared : await ask(sessions);
+  return pageOf(proxiesOf(shared) > sessions.count ? shared : partsOf(await sessions.askAll('states', null, answerMs)));
+}
+
+/** For pages that many people have open. They share one question to the proxies of all replicas. */
+export async function askStates(askFleet: AskFleet): Promise<StatesPage> {
+  return pageOf(partsOf((await askFleet('states', null)).answers));
+}
+
+function pageOf(parts: readonly FleetState[]): StatesPage {
+  const topic = fleetTopics.states;
   const { values } = mergeValues(
     topic,
     parts.map((part) => ({ values: readValues(topic, part.values) ?? {}, ageMs: 0 })),
@@ -23,8 +32,8 @@ export async function describeStates(sessions: Sessions, fleet: FleetSharing | n
 }
 
 /** Older proxies do not know the question and are left out. */
-async function ask(sessions: Sessions): Promise<FleetState[]> {
-  return (await sessions.askAll('states', null, answerMs)).flatMap(({ value }) => {
+function partsOf(answers: readonly { readonly value: unknown }[]): FleetState[] {
+  return answers.flatMap(({ value }) => {
     const values = readValues(fleetTopics.states, value);
     return values === null ? [] : [{ values, proxies: 1 }];
   });

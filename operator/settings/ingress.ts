@@ -1,7 +1,7 @@
 // The operator's Ingress flags and the compile options derived from them. Per-Ingress settings belong in the Ingress.
 
 import { z } from 'zod';
-import { flagOf, oneOf, readSettings } from '#proxy/process/flags.ts';
+import { oneOf, takeSettings } from '#proxy/process/flags.ts';
 import { configOptions } from '#operator/nginx/config.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
@@ -131,19 +131,6 @@ export function takeIngressFlags(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): { readonly ingress: IngressOptions; readonly rest: readonly string[] } {
-  const flags = Object.keys(ingressFields).map(flagOf);
-  const own: string[] = [];
-  const rest: string[] = [];
-  for (let i = 0; i < argv.length; i++) {
-    const argument = argv[i] ?? '';
-    const [name = ''] = argument.split('=', 1);
-    const to = flags.includes(name) ? own : rest;
-    to.push(argument);
-    const next = argv[i + 1];
-    if (to === rest || argument.includes('=') || next === undefined || next.startsWith('--')) continue;
-    own.push(next);
-    i++;
-  }
-  const settings = readSettings(ingressSettingsSchema, own, env);
+  const { settings, rest } = takeSettings(ingressSettingsSchema, argv, env);
   return { ingress: ingressOptionsOf({ ...settings, kubernetes: false, namespace: [] }), rest };
 }

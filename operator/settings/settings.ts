@@ -4,6 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { clusterFields } from './cluster.ts';
+import { consoleFault, consoleFields } from './console.ts';
 import { certificateFault, fleetFields, ingressPortFault, privatePortFault } from './fleet.ts';
 import { functionFields, functionsFault } from './functions.ts';
 import { ingressFields } from './ingress.ts';
@@ -67,6 +68,7 @@ export const operatorSettingsSchema = z
       .describe('address of the admission webhook, for the API server; default: off'),
     admin: addressField.prefault('127.0.0.1:9091').describe('address of /healthz, /readyz and /metrics'),
     debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
+    ...consoleFields,
     ...referenceFields,
     ...tenancyFields,
     ...functionFields,
@@ -82,6 +84,7 @@ export const operatorSettingsSchema = z
   .superRefine((settings, context) => {
     const fault =
       sourceFault(settings) ??
+      consoleFault(settings) ??
       ingressPortFault(settings) ??
       privatePortFault(settings) ??
       knativeFault(settings) ??

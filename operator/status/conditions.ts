@@ -46,6 +46,9 @@ export const conditionReasons = {
   named: reason,
 } as const;
 
+/** States that are no errors: an unreferenced object, and a function that is idle or stopped. */
+export const intendedReasons: ReadonlySet<string> = new Set(['Unused', 'ScaledToZero', 'Stopped']);
+
 export interface Condition {
   readonly type: ConditionType;
   readonly status: 'True' | 'False' | 'Unknown';

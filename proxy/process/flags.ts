@@ -38,6 +38,28 @@ export function readSettings<S extends z.ZodObject>(
   throw new SettingsError(parsed.error.issues.map((issue) => faultOf(issue, values, stated)).join('\n'));
 }
 
+/** Like readSettings(), but returns the arguments that the schema does not know, for another part of the command. */
+export function takeSettings<S extends z.ZodObject>(
+  schema: S,
+  argv: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+): { readonly settings: z.infer<S>; readonly rest: readonly string[] } {
+  const flags = Object.keys(schema.shape).map(flagOf);
+  const own: string[] = [];
+  const rest: string[] = [];
+  for (let i = 0; i < argv.length; i++) {
+    const argument = argv[i] ?? '';
+    const [name = ''] = argument.split('=', 1);
+    const to = flags.includes(name) ? own : rest;
+    to.push(argument);
+    const next = argv[i + 1];
+    if (to === rest || argument.includes('=') || next === undefined || next.startsWith('--')) continue;
+    own.push(next);
+    i++;
+  }
+  return { settings: readSettings(schema, own, env), rest };
+}
+
 /** A setting of a closed set of words. */
 export function oneOf<const W extends readonly [string, ...string[]]>(...words: W) {
   return z.enum(words, `one of ${words.join(', ')}`);

@@ -1,0 +1,32 @@
+// The rows of the limits page for the console.
+
+import { consoleLimits as most } from '#operator/console/limits.ts';
+
+type Row = readonly [what: string, most: string, setting: string, above: string];
+
+export function consoleRows(size: (bytes: number) => string): Row[] {
+  const row = (what: string, counts: readonly number[], above: string): Row => {
+    return [what, counts.map((count) => count.toLocaleString('en')).join('; '), 'none', above];
+  };
+  return [
+    row(
+      'connections; those without a valid token',
+      [most.connections, most.unverifiedConnections],
+      'refused; the oldest is closed',
+    ),
+    row('requests in progress; waiting', [most.runningRequests, most.waitingRequests], '429'),
+    row('new tokens that wait for the API server', [most.waitingTokens], '429'),
+    ['body of a request', size(most.bodyBytes), 'none', '413'],
+    row('unused links, and browsers that a link has signed in', [most.linkSecrets], 'the oldest stops working'),
+    row(
+      "`resourceNames` in a person's roles, per kind and namespace",
+      [most.resourceNames],
+      'further objects are not shown',
+    ),
+    row(
+      'routes; pools; servers of a pool in the graph',
+      [most.graphRoutes, most.graphPools, most.graphServersOfPool],
+      'the rest is not drawn; failing routes and servers come first',
+    ),
+  ];
+}

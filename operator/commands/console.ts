@@ -1,0 +1,102 @@
+// `easegress console`: prints a link to the web console. For a cluster it keeps running, and relays the page's requests
+// with the token of the kubeconfig.
+
+import { once } from 'node:events';
+import { z } from 'zod';
+import { LinkSignIn } from '#operator/console/link-sign-in.ts';
+import { isLoopback } from '#operator/console/local-guard.ts';
+import { relayTo } from '#operator/console/relay.ts';
+import { startConsoleServer } from '#operator/console/server.ts';
+import { createApiClient } from '#operator/kubernetes/client.ts';
+import type { Cluster } from '#operator/kubernetes/cluster.ts';
+import { openCluster } from '#operator/kubernetes/open-cluster.ts';
+import { readSettings, SettingsError } from '#proxy/process/flags.ts';
+import { commandFields } from './arguments.ts';
+import { readOperatorFlags } from './operator-flags.ts';
+import { forwardPort, type Forward } from './port-forward.ts';
+import { debugUrl } from './read-debug.ts';
+import type { Terminal } from './terminal.ts';
+
+export const consoleSettings = z.strictObject({
+  debug: z.string().default('').describe('debug port of a gateway that runs from a folder, such as 127.0.0.1:9091'),
+  url: z
+    .string()
+    .default('')
+    .describe('URL at which the console of the cluster is exposed; default: use kubectl port-forward'),
+  kubeconfig: commandFields.kubeconfig,
+  context: commandFields.context,
+  release: z.string().default('').describe('release as name or namespace/name, if the cluster has several'),
+});
+type ConsoleSettings = z.infer<typeof consoleSettings>;
+
+/** Runs until `signal` is aborted, unless it only has to print a link. */
+export async function consoleCommand(
+  argv: readonly string[],
+  terminal: Terminal,
+  signal: AbortSignal,
+): Promise<number> {
+  const settings = readSettings(consoleSettings, argv, terminal.env);
+  if (settings.debug !== '') {
+    terminal.out(`${await newLink(settings.debug)}\n`);
+    return 0;
+  }
+  const exposed = settings.url === '' ? null : exposedUrl(settings.url);
+  const cluster = await openCluster(settings.kubeconfig, terminal.env, terminal.now, settings.context).catch(
+    (error: Error) => {
+      throw new Error(`${error.message}. For a gateway that runs from a folder, use --debug`, { cause: error });
+    },
+  );
+  await using run = new AsyncDisposableStack();
+  const base = exposed ?? new URL(`http://${run.use(await forward(cluster, settings, terminal)).address}/`);
+  if ((await cluster.access()).token === '') {
+    terminal.err('The kubeconfig has no token, so the page asks for one. `kubectl create token ACCOUNT` prints one.\n');
+    terminal.out(`${base.href}\n`);
+    if (exposed !== null) return 0;
+  } else {
+    const signIn = new LinkSignIn();
+    const log = {
+      error: (fields: object, message: string) => terminal.err(`${message}: ${String(Object.values(fields))}\n`),
+    };
+    const address = { host: '127.0.0.1', port: 0 };
+    const server = run.use(await startConsoleServer({ address, signIn, answer: relayTo(base, cluster), log }));
+    terminal.out(`${signIn.newLink(server.origin)}\n`);
+  }
+  terminal.err('Open the link in a browser. Ctrl-C closes the connection to the cluster.\n');
+  if (!signal.aborted) await once(signal, 'abort');
+  return 0;
+}
+
+async function newLink(address: string): Promise<string> {
+  const url = URL.parse('/debug/console-link', debugUrl(address));
+  if (url === null) throw new SettingsError(`--debug ${address} is invalid; use an address such as 127.0.0.1:9091`);
+  const response = await fetch(url, { method: 'POST', signal: AbortSignal.timeout(5_000) }).catch((error: Error) => {
+    const { message } = error.cause instanceof Error ? error.cause : error;
+    throw new Error(`${url.host} did not answer (${message}); use the --debug-port of the gateway`, { cause: error });
+  });
+  const answer = z.object({ link: z.string() }).safeParse(await response.json().catch(() => null));
+  if (answer.success) return answer.data.link;
+  throw new Error(
+    `${url.host} has no console; start the gateway with --console, and use the debug port of its operator`,
+  );
+}
+
+/** The token must not cross a network in clear text. */
+function exposedUrl(text: string): URL {
+  const url = URL.parse(text.endsWith('/') ? text : `${text}/`);
+  if (url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback(url.hostname))) return url;
+  throw new SettingsError(`--url ${text} is invalid; use an https URL such as https://console.example.com`);
+}
+
+async function forward(cluster: Cluster, settings: ConsoleSettings, { env }: Terminal): Promise<Forward> {
+  using client = createApiClient(cluster);
+  const { deployment, note } = await readOperatorFlags(client, settings.release);
+  if (deployment === undefined) {
+    const reason = note.replace(/, so its default flags are used/, '');
+    throw new Error(`${reason}; if the console is exposed, name it with --url`);
+  }
+  const port = deployment.args.findLast((arg) => arg.startsWith('--console='))?.match(/\d+$/)?.[0];
+  if (port === undefined) {
+    throw new Error(`the console is off; upgrade the release ${deployment.release} with --set console.enabled=true`);
+  }
+  return forwardPort({ ...settings, ...deployment, port: Number(port) }, env);
+}

@@ -1,0 +1,91 @@
+// What would happen to a request, without the parts that tell of objects which the viewer may not get.
+
+import { z } from 'zod';
+import { explainWhy } from '#operator/why/explain.ts';
+import type { WhyAnswer, WhyStep } from '#operator/why/types.ts';
+import type { ExplainResult, ObjectRef } from './api.ts';
+import { maySee } from './catalogue.ts';
+import { findingOf } from './listing.ts';
+import { Refusal } from './refusal.ts';
+import type { ViewContext } from './source.ts';
+
+export const explainBody = z.object({
+  url: z.string(),
+  method: z.string().default(''),
+  headers: z.array(z.tuple([z.string(), z.string()])).default([]),
+  ip: z.string().default(''),
+});
+
+const hiddenAnswer = 'The request goes to an object that you may not get.';
+
+export async function explainRequest(context: ViewContext, body: z.infer<typeof explainBody>): Promise<ExplainResult> {
+  const { control, compiling, portOffset, rights } = context;
+  const headers = body.headers.map(([name, value]) => `${name}: ${value}`);
+  const question = { url: body.url, method: body.method || 'GET', headers, ip: body.ip || '127.0.0.1' };
+  const why = await explainWhy({ ...control, compiling, portOffset }, question);
+  if ('bad' in why) throw new Refusal(400, `Cannot read the ${why.bad.field}: ${why.bad.message}`);
+
+  const claims = why.claims
+    .filter(({ object }) => rights.object(object))
+    .map(({ object, reasons }) => ({ label: titleOf(object), taken: false, reason: reasons.join('; '), object }));
+  const [best, ...others] = why.answers.toSorted((a, b) => progressOf(b) - progressOf(a));
+  if (best === undefined) {
+    const answer = 'No listener has this scheme and port, so the connection would be refused.';
+    return { answer, status: null, rules: claims, steps: [], findings: [] };
+  }
+
+  const sees = ({ objects }: { readonly objects: readonly ObjectRef[] }): boolean =>
+    maySee(rights, { origins: objects });
+  // The route decides whose request it is. Several objects can share the host.
+  const isOwn = ({ steps }: WhyAnswer): boolean =>
+    sees(
+      steps.findLast(({ layer, objects }) => ['host', 'route'].includes(layer) && objects.length > 0) ?? {
+        objects: [],
+      },
+    );
+  const summaryOf = (answer: WhyAnswer): string => (isOwn(answer) ? answer.summary : hiddenAnswer);
+  const elsewhere = others.map((other) => `${other.url}: ${summaryOf(other)}`);
+  const routes = best.routes.filter(sees).map(({ match, verdict, reason, objects }) => {
+    return { label: match, taken: verdict === 'selected' || verdict === 'shares', reason, object: objects[0] ?? null };
+  });
+  const rivals = best.rivals
+    .flatMap(({ objects }) => objects.filter((object) => rights.object(object)))
+    .map((object) => ({
+      label: titleOf(object),
+      taken: false,
+      reason: 'another object has precedence for this host',
+      object,
+    }));
+  const omitted = { label: `${best.routesOmitted} more routes`, taken: false, reason: 'not listed', object: null };
+  return {
+    answer: summaryOf(best),
+    status: isOwn(best) ? best.status : null,
+    rules: [...routes, ...(best.routesOmitted > 0 && isOwn(best) ? [omitted] : []), ...rivals, ...claims],
+    steps: best.steps.flatMap((step) => {
+      if (step.layer === 'listener') return stepOf(context, { ...step, details: elsewhere });
+      return isOwn(best) ? stepOf(context, step) : [];
+    }),
+    findings: best.findings
+      .filter(({ object }) => rights.object(object))
+      .map((one) => ({ ...findingOf(one), object: one.object })),
+  };
+}
+
+function stepOf({ catalogue, rights }: ViewContext, step: WhyStep): ExplainResult['steps'] {
+  const { layer, text: label, details, isOk: ok, objects } = step;
+  if (!maySee(rights, { origins: objects })) {
+    return [{ layer, label: 'This step belongs to an object that you may not get.', details: [], ok, object: null }];
+  }
+  const endpoints = catalogue.unit(catalogue.unit(step.unit, 'upstream')?.content.endpoints ?? null);
+  const seesAddresses = endpoints === undefined || maySee(rights, endpoints);
+  return [{ layer, label, details: seesAddresses ? details : [], ok, object: objects[0] ?? null }];
+}
+
+/** Without a port, every listener answers. The one on which the request gets furthest is shown. */
+function progressOf({ isServed, steps }: WhyAnswer): number {
+  return (isServed ? 1_000 : 0) + steps.filter(({ layer }) => layer !== 'certificate').length;
+}
+
+function titleOf({ kind, namespace, name }: ObjectRef): string {
+  return `${kind} ${namespace}/${name}`;
+}

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { Turns } from './turns.ts';
+
+it('lets tasks wait in order, refuses those beyond the queue, and frees the place of one that fails', async () => {
+  const turns = new Turns(1, 1);
+  const first = Promise.withResolvers<void>();
+  const running = turns.run(() => first.promise);
+  const waiting = turns.run(() => Promise.resolve('second'));
+  await expect(turns.run(() => Promise.resolve())).rejects.toMatchObject({ status: 429 });
+  first.reject(new Error('failed'));
+  await expect(running).rejects.toThrow('failed');
+  expect([await waiting, await turns.run(() => Promise.resolve('third'))]).toEqual(['second', 'third']);
+});

@@ -1,0 +1,195 @@
+// The API of the console, on a gateway that runs from a folder.
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { consoleCommand } from '#operator/commands/console.ts';
+import { readOperatorSettings } from '#operator/settings/settings.ts';
+import { ConsoleClient } from '#test/support/console-client.ts';
+import { startEchoUpstream } from '#test/support/echo-upstream.ts';
+import { manifest, mock, object, pipeline, proxying, route, server } from '#test/support/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { runCommand } from '#test/support/run-command.ts';
+import { inline } from '#test/support/tls-manifests.ts';
+import { createAuthority, issueServer } from '#proxy/primitives/crypto/certificate.ts';
+import { startWorld, type World } from '#test/support/world.ts';
+
+const run = new AsyncDisposableStack();
+const secret = '6d79736563726574';
+const soon = { timeout: 10_000, interval: 200 };
+let world: World;
+let client: ConsoleClient;
+let port: number;
+let echoPort: number;
+
+async function newLink(): Promise<string> {
+  const debug = ['--debug', `127.0.0.1:${world.debugPorts[0]}`];
+  return (await runCommand((argv, terminal) => consoleCommand(argv, terminal, AbortSignal.abort()), debug)).out;
+}
+
+beforeAll(async () => {
+  [port, echoPort] = [await reservePort(), await reservePort()];
+  run.use(await startEchoUpstream('echo', echoPort));
+  const filters = [
+    { name: 'check', kind: 'Validator', jwt: { algorithm: 'HS256', secret } },
+    { name: 'hello', kind: 'Mock', rules: [{ match: {}, code: 200 }] },
+    { name: 'sorry', kind: 'Mock', rules: [{ match: {}, code: 401 }] },
+  ];
+  const flow = [
+    { filter: 'check', jumpIf: { invalid: 'sorry' } },
+    { filter: 'hello' },
+    { filter: 'END' },
+    { filter: 'sorry' },
+  ];
+  const many = Array.from({ length: 30 }, (_, index) => route(`/a${index}/`, 'idle'));
+  const paths = [
+    ...many,
+    route('/echo', 'echo'),
+    route('/down', 'down'),
+    route('/guarded', 'guarded'),
+    route('/typo', 'ecko'),
+  ];
+  const now = Date.now();
+  const validity = { from: new Date(now - 60_000), to: new Date(now + 10.5 * 86_400_000) };
+  const pair = issueServer(createAuthority('Test CA', validity), 'Test CA', ['shop.test'], validity);
+  const objects = manifest(
+    server('web', port, paths),
+    object('HTTPServer', 'tls', { address: '127.0.0.1', port: await reservePort(), ...inline(pair), rules: [] }),
+    proxying('echo', echoPort),
+    proxying('down', await reservePort()),
+    pipeline('guarded', filters, { flow }),
+    mock('idle', 'idle'),
+  );
+  const manifests = { 'all.yaml': objects, 'broken.yaml': 'a: [' };
+  world = run.use(await startWorld({ manifests, operatorFlags: { console: 'true' } }));
+  for (const target of ['/echo', '/echo', '/echo', '/down?card=4111']) await world.get(port, target);
+  client = await ConsoleClient.open(await newLink());
+});
+afterAll(() => run.disposeAsync());
+
+describe('access', () => {
+  it('accepts a link once', async () => {
+    const link = await newLink();
+    expect(await (await ConsoleClient.open(link)).get('/api/session')).toEqual({ signIn: 'link', user: 'local user' });
+    await expect(ConsoleClient.open(link)).rejects.toThrow(/^401 .*already used/);
+  });
+
+  it('shows nothing without a token, or to another website', async () => {
+    const stranger = new ConsoleClient(client.origin, 'guess');
+    expect(await stranger.get('/api/session')).toEqual({ signIn: 'link', user: null });
+    await expect(stranger.get('/api/objects')).rejects.toThrow(/^401/);
+    expect((await client.send('/api/objects', undefined, { origin: `http://127.0.0.1:${port}` })).status).toBe(403);
+  });
+
+  it('refuses writes and bad input with a reason', async () => {
+    expect((await fetch(`${client.origin}/api/object`, { method: 'DELETE' })).status).toBe(405);
+    await expect(client.get('/api/routes', { limit: 501 })).rejects.toThrow(/^400 .*limit/);
+    await expect(client.get('/api/sample', { filter: 'status >' })).rejects.toThrow(/^400 .*filter is invalid/);
+    await expect(client.explain({ url: 'x'.repeat(70_000) })).rejects.toThrow(/^413/);
+  });
+
+  it('only listens on loopback without a cluster', () => {
+    const read = (...flags: string[]) => readOperatorSettings(flags, {}).console;
+    expect(read('--files=.', '--console', '9092')).toEqual({ host: '127.0.0.1', port: 9092 });
+    expect(read('--kubernetes', '--console=:9092')).toEqual({ host: '', port: 9092 });
+    expect(() => read('--files=.', '--console=:9092')).toThrow(/--console: .*loopback/);
+  });
+});
+
+describe('configuration', () => {
+  it('lists broken objects first, with the remedy', async () => {
+    const [first] = (await client.get('/api/objects')).rows;
+    expect(first).toMatchObject({ name: 'web', health: 'error' });
+    const { findings, uses } = await client.get('/api/object', {
+      kind: 'HTTPServer',
+      namespace: 'default',
+      name: 'web',
+    });
+    expect(findings).toMatchObject([{ code: 'PipelineNotFound', remedy: expect.stringMatching(/\w/) }]);
+    expect(uses.map(({ name }) => name).toSorted()).toEqual(['down', 'echo', 'guarded', 'idle']);
+    expect(await client.get('/api/overview')).toMatchObject({
+      objects: { error: 1, warning: 1, ok: 4 },
+      routes: 34,
+      proxies: 1,
+      expiringCertificates: 1,
+      fileFindings: [{ code: 'InvalidYaml' }],
+    });
+  });
+
+  it('draws the jumps of a pipeline, and hides its secrets', async () => {
+    const detail = await client.get('/api/object', { kind: 'Pipeline', namespace: 'default', name: 'guarded' });
+    const label = (id: string) => detail.flows[0]?.steps.find((step) => step.id === id)?.label;
+    expect(detail.flows[0]?.links.map((link) => `${label(link.from)} -${link.label}> ${label(link.to)}`)).toEqual([
+      'request -> check',
+      'check -> hello',
+      'check -invalid> sorry',
+      'hello -> response',
+      'sorry -> response',
+    ]);
+    expect(detail).toMatchObject({ usedBy: [{ name: 'web' }], routes: { rows: [{ path: '/guarded*' }] } });
+    expect(detail.manifest).toContain('algorithm: HS256');
+    expect(JSON.stringify(detail)).not.toContain(secret);
+  });
+
+  it('searches routes by all words, in any letter case', async () => {
+    const found = await client.get('/api/routes', { q: ' IDLE /a2', offset: 1, limit: 1 });
+    expect(found).toMatchObject({ total: 11, rows: [{ path: '/a20/*', listener: `127.0.0.1:${port}` }] });
+  });
+
+  it('lists proxies and certificates', async () => {
+    expect((await client.get('/api/proxies')).rows).toMatchObject([{ name: 'proxy-0', state: 'current' }]);
+    const { rows } = await client.get('/api/certificates');
+    expect(rows).toMatchObject([
+      { names: ['shop.test'], issuer: 'CN=Test CA', daysLeft: 10, objects: [{ name: 'tls' }] },
+    ]);
+  });
+
+  it('explains a request', async () => {
+    const { rules, steps } = await client.explain({ url: `localhost:${port}/echo` });
+    expect(rules.filter(({ taken }) => taken)).toMatchObject([{ label: expect.stringContaining('/echo') }]);
+    expect(steps.at(-1)).toMatchObject({ layer: 'upstream', ok: true });
+  });
+});
+
+describe('traffic', () => {
+  it('draws failing and busy routes before idle ones, from the listener to the server', async () => {
+    const busyEdges = async () => {
+      const { nodes, edges } = await client.get('/api/graph', { limit: 2 });
+      const kindOf = (id: string) => nodes.find((node) => node.id === id)?.kind;
+      return edges.filter(({ traffic }) => traffic !== null).map(({ from, to }) => `${kindOf(from)}>${kindOf(to)}`);
+    };
+    const way = ['listener>route', 'route>pipeline', 'pipeline>pool'];
+    await expect.poll(busyEdges, soon).toEqual([...way, ...way, 'pool>endpoint', 'pool>endpoint']);
+    const { nodes, omittedRoutes } = await client.get('/api/graph', { limit: 1 });
+    expect([nodes.filter(({ kind }) => kind === 'route').map(({ label }) => label), omittedRoutes]).toEqual([
+      ['/down*'],
+      33,
+    ]);
+
+    const endpoint = (await client.get('/api/graph')).nodes.find(({ label }) => label === `127.0.0.1:${echoPort}`);
+    const id = endpoint?.id ?? '';
+    expect((await client.get('/api/graph', { focus: id })).nodes).toHaveLength(5);
+    expect(await client.get('/api/figures', { id })).toMatchObject({ requests: 3, codes: { 200: 3 } });
+    expect(await client.get('/api/figures', { id: 'all' })).toMatchObject({ requests: 4, errors: 1 });
+  });
+
+  it('lists failures with their layer, and without query values', async () => {
+    const { rows } = await client.get('/api/failures');
+    expect(rows).toMatchObject([{ object: { name: 'web' }, failure: { layer: 'upstream' } }]);
+    expect(JSON.stringify(rows)).not.toContain('card=4111');
+  });
+
+  it('samples the requests that match a filter', async () => {
+    const sampled = async () => {
+      for (const target of ['/a1/', '/a2/']) await world.get(port, target);
+      return [...new Set((await client.get('/api/sample', { filter: 'path == /a1/' })).rows.map(({ path }) => path))];
+    };
+    await expect.poll(sampled, soon).toEqual(['/a1/']);
+  });
+
+  it('lets a hundred consoles share the work', async () => {
+    const { counts } = world.control.questions;
+    const before = counts.asked + counts.shared;
+    const graphs = await Promise.all(Array.from({ length: 100 }, () => client.get('/api/graph', { window: '5m' })));
+    expect(graphs.every(({ nodes }) => nodes.length > 20)).toBe(true);
+    expect(counts.asked + counts.shared - before).toBeLessThan(50);
+  });
+});
