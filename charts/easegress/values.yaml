@@ -191,6 +191,15 @@ webhook:
   # Annotations of the ValidatingWebhookConfiguration.
   annotations: {}
 
+# -- Web console (docs/console.md) -------------------------------------------------------------------------------------
+
+console:
+  # Serve the console from the operator, behind the Service <release>-console. People sign in with their own token of the
+  # cluster, and only see what they may get. The operator needs no further permission.
+  enabled: false
+  # Port of the operator for the console. It speaks plain HTTP.
+  port: 9092
+
 # -- Operator -----------------------------------------------------------------------------------------------------------
 
 operator:
@@ -482,7 +491,7 @@ networkPolicy:
   enabled: false
   # Peers that may connect to proxy.ports. Empty: all.
   from: []
-  # Peers that may connect to the ports for metrics and health checks. Empty: all.
+  # Peers that may connect to the ports for metrics and health checks, and to the console. Empty: all.
   adminFrom: []
 metrics:
   # Create a headless Service `<release>-metrics` for all Pods.

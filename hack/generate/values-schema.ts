@@ -88,6 +88,7 @@ const rules: Readonly<Record<string, Json>> = {
   'webhook.port': port,
   'webhook.failurePolicy': oneOf('Ignore', 'Fail'),
   'webhook.timeoutSeconds': number(1, 30),
+  'console.port': port,
   'operator.replicaCount': count,
   'operator.pushPort': port,
   '*.adminPort': port,

@@ -69,6 +69,9 @@ spec:
     {{- end }}
     - ports:
         - { port: {{ .Values.operator.adminPort }}, protocol: TCP }
+        {{- if (.Values.console).enabled }}
+        - { port: {{ .Values.console.port | default 9092 }}, protocol: TCP }
+        {{- end }}
       {{- with .Values.networkPolicy.adminFrom }}
       from:
         {{- toYaml . | nindent 8 }}

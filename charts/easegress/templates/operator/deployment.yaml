@@ -74,6 +74,9 @@ spec:
             {{- if include "easegress.webhook" . }}
             - --webhook-listen=:{{ .Values.webhook.port }}
             {{- end }}
+            {{- if (.Values.console).enabled }}
+            - --console=:{{ .Values.console.port | default 9092 }}
+            {{- end }}
             - --admin=:{{ .Values.operator.adminPort }}
             {{- with .Values.operator.debugPort }}
             - --debug-port={{ . }}
@@ -142,6 +145,9 @@ spec:
             - { name: admin, containerPort: {{ .Values.operator.adminPort }} }
             {{- if include "easegress.webhook" . }}
             - { name: webhook, containerPort: {{ .Values.webhook.port }} }
+            {{- end }}
+            {{- if (.Values.console).enabled }}
+            - { name: console, containerPort: {{ .Values.console.port | default 9092 }} }
             {{- end }}
           volumeMounts:
             - { name: peer-token, mountPath: /run/easegress/peer, readOnly: true }

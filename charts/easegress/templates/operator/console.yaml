@@ -1,0 +1,11 @@
+{{- if (.Values.console).enabled }}
+{{- $of := dict "root" . "component" "operator" }}
+apiVersion: v1
+kind: Service
+{{ include "easegress.metadata" (merge (dict "name" (printf "%s-console" (include "easegress.fullname" .))) $of) }}
+spec:
+  selector:
+    {{- include "easegress.selector" $of | nindent 4 }}
+  ports:
+    - { name: http, port: 80, targetPort: console, protocol: TCP }
+{{- end }}
