@@ -90,6 +90,44 @@ describe('explain', () => {
     expect(answer.considered[0]).toBe('rule/gone: is unavailable, so its hosts answer 503');
   });
 
+  it.each(['ordered', 'longest'] as const)('gives each route of an owner with %s paths its verdict', (semantics) => {
+    const open = { ...blank, path: '/a', pipeline: 'pipeline/web' };
+    const paths = [
+      { ...open, path: '/b' },
+      { ...open, methods: ['POST', 'PUT'] },
+      { ...open, headers: [{ key: 'x-a', values: ['1'], regexp: '' }] },
+      { ...open, queries: [{ key: 'v', values: [], regexp: '^2' }] },
+      { ...open, ipFilter: { blockByDefault: true, allowIPs: [], blockIPs: [] } },
+      open,
+      { ...open, path: '', pathPrefix: '/' },
+    ];
+    const owner = ownerUnit('owner/web', listener, { semantics, rules: ['rule/api', 'rule/any'] });
+    const table = new Map([...units, ...tableOf([owner, ruleUnit('rule/any', [], { paths })])]);
+    const { routes } = explain({ url: 'http://a.test:8080/a', header: 'X-A: 2' }, 0, table);
+    expect(routes.map(({ verdict, reason }) => `${verdict}: ${reason}`)).toEqual([
+      'host: is for other hosts',
+      'path: the path does not match',
+      'method: the method is GET; expected POST or PUT',
+      'condition: the header x-a is "2"; expected "1"',
+      'condition: the query parameter v is missing; expected a match of "^2"',
+      'address: `ipFilter` does not allow 127.0.0.1',
+      'selected: takes the request',
+      expect.stringMatching(/^shadowed: matches too/),
+    ]);
+  });
+
+  it('keeps the selected route and near misses when there are too many to list', () => {
+    const paths = Array.from({ length: 2500 }, (_, i) => ({ ...blank, path: `/${i}`, pipeline: 'pipeline/web' }));
+    const near = { ...blank, path: '/2499', methods: ['PUT'], pipeline: 'pipeline/web' };
+    const table = new Map([...units, ...tableOf([ruleUnit('rule/any', [], { paths: paths.with(900, near) })])]);
+    const { routes, routesOmitted, considered } = explain({ url: 'http://a.test:8080/2499' }, 0, table);
+    expect([routes.length, routesOmitted, considered.length]).toEqual([200, 2301, 201]);
+    expect(routes.slice(-2)).toMatchObject([
+      { path: 900, verdict: 'method' },
+      { path: 2499, verdict: 'selected' },
+    ]);
+  });
+
   it('knows the offset of this proxy’s ports', () => {
     expect(explain({ url: 'http://a.test:8080/v1/' }, 10_000).answer).toBe('nothing listens on port 8080');
     expect(explain({ url: 'http://a.test:18080/v1/' }, 10_000).answer).toBe('served by pipeline/web');

@@ -1,15 +1,38 @@
 // The last failures of one kind on one thread. A route that fails all the time would push out every other failure within a
-// second, so the last one of each route is kept for longer.
+// second, so the last one of each route is kept for longer. Redacting takes some microseconds, which is too much for each
+// request of a flood, so only some of those are admitted.
 
 import { shownFailures } from '#proxy/contract/seen-requests.ts';
+import type { RequestRecord } from '#proxy/records/record.ts';
 import { Recent, type Kept } from './recent.ts';
 
 const maxRoutes = 50;
+export const failuresPerSecond = 100;
+/** Includes the first failures of other routes. */
+const mostPerSecond = 500;
 
 export class LastFailures {
   private readonly recent = new Recent(shownFailures);
   /** Failures that have left `recent`, by route, oldest first. */
   private readonly earlier = new Map<string, Kept>();
+  /** The paths, by unit, of the failures that were admitted in the current second. */
+  private readonly admitted = new Map<string, Set<number>>();
+  private count = 0;
+  private secondEnds = 0;
+
+  admits({ listener, owner, rule, pathIndex }: RequestRecord, now: number): boolean {
+    if (now >= this.secondEnds) {
+      this.secondEnds = now + 1000;
+      this.admitted.clear();
+      this.count = 0;
+    }
+    const unit = rule || owner || listener;
+    const paths = this.admitted.get(unit);
+    if (this.count >= (paths?.has(pathIndex) === true ? failuresPerSecond : mostPerSecond)) return false;
+    this.count++;
+    this.admitted.set(unit, (paths ?? new Set<number>()).add(pathIndex));
+    return true;
+  }
 
   add(entry: Kept): void {
     const replaced = this.recent.add(entry);

@@ -43,9 +43,9 @@ export const maxWatches = 32;
 const leaseMs = 10_000;
 /** Consoles ask every second or two. A watch that is older than this makes room for a new one. */
 const abandonedMs = 4_000;
-const keptPerSecond = 20;
+export const keptPerSecond = 20;
 /** All watches together take at most 5 % of the thread, in equal shares. */
-const cpuMsPerSecond = 50;
+export const cpuMsPerSecond = 50;
 
 export class RequestKeeper implements RequestObserver {
   private readonly now: () => number;
@@ -73,8 +73,9 @@ export class RequestKeeper implements RequestObserver {
     const kind = failureKindOf(record);
     if (kind === null && this.watches.size === 0) return;
     this.serial++;
-    if (kind !== null) this.failed[kind].add(this.kept(record, this.now()));
-    if (this.watches.size > 0) this.offer(record);
+    const now = this.now();
+    if (this.watches.size > 0) this.offer(record, now);
+    if (kind !== null && this.failed[kind].admits(record, now)) this.failed[kind].add(this.kept(record, now));
   }
 
   failures({ kind }: FailuresInput): SeenRequest[] {
@@ -118,8 +119,8 @@ export class RequestKeeper implements RequestObserver {
     for (const [key, { askedAt }] of this.watches) if (askedAt < askedBefore) this.watches.delete(key);
   }
 
-  private offer(record: RequestRecord): void {
-    let now = this.now();
+  private offer(record: RequestRecord, start: number): void {
+    let now = start;
     if (now >= this.secondEnds) this.beginSecond(now);
     const share = cpuMsPerSecond / this.watches.size;
     for (const watch of this.watches.values()) {
