@@ -383,7 +383,10 @@ export const rooms: Readonly<Record<string, Room>> = {
     packages: ['jose'],
   },
   // The console's page runs in a browser. It knows the operator only by the types of the console's API.
-  'operator/console/page': { rooms: ['operator/console/api.ts'], packages: ['preact', 'uplot', '@dagrejs/dagre'] },
+  'operator/console/page': {
+    rooms: ['operator/console/api.ts', 'proxy/contract/filter-fields.ts'],
+    packages: ['preact', 'uplot', '@dagrejs/dagre'],
+  },
   'operator/console/page-build.ts': { rooms: [], packages: ['esbuild'] },
   'operator/console/page-files.ts': { rooms: ['operator/console/page-build.ts'] },
   // Opens what the operator consists of, one file for each part.

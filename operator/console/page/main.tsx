@@ -1,3 +1,7 @@
-import { render } from 'preact';
+// The entry of the console's page.
 
-render(<h1>Easegress</h1>, document.body);
+import { render } from 'preact';
+import { App } from './app.tsx';
+
+const root = document.getElementById('app');
+if (root !== null) render(<App />, root);

@@ -1,0 +1,71 @@
+// Places the traffic graph like an outline: a column for each kind of node, and each node in the row of the first node
+// that leads to it. Most edges are then straight. Rates do not affect the order, so nodes stay where they are while
+// their figures change. A general layout would move them with every new route.
+
+import type { GraphEdge, GraphNode, NodeKind, TrafficGraph } from '#operator/console/api.ts';
+import { toneOf } from '../format.ts';
+
+export const columns: readonly NodeKind[] = ['listener', 'route', 'pipeline', 'pool', 'endpoint'];
+
+export interface PlacedNode {
+  readonly node: GraphNode;
+  readonly column: number;
+  readonly row: number;
+}
+
+export interface PlacedEdge {
+  readonly edge: GraphEdge;
+  readonly from: PlacedNode;
+  readonly to: PlacedNode;
+  /** The row that has room for its figures, or null if there is none. */
+  readonly labelRow: number | null;
+}
+
+export interface TrafficLayout {
+  /** In reading order, which is also the order of the Tab key. */
+  readonly nodes: readonly PlacedNode[];
+  readonly edges: readonly PlacedEdge[];
+  readonly rows: number;
+}
+
+const urgency = { error: 0, warning: 1, ok: 2, idle: 3 };
+const collator = new Intl.Collator('en', { numeric: true });
+
+export function layOutTraffic(graph: Pick<TrafficGraph, 'nodes' | 'edges'>): TrafficLayout {
+  const sorted = graph.nodes.toSorted(inReadingOrder);
+  const leaving = Map.groupBy(graph.edges, ({ from }) => from);
+  const placed = new Map<string, PlacedNode>();
+  const parents = new Map<string, string>();
+  let rows = 0;
+  const place = (node: GraphNode, row: number): void => {
+    const column = columns.indexOf(node.kind);
+    placed.set(node.id, { node, column, row });
+    rows = Math.max(rows, row + 1);
+    const targets = new Set(leaving.get(node.id)?.map(({ to }) => to));
+    let isFirst = true;
+    for (const child of sorted) {
+      if (!targets.has(child.id) || placed.has(child.id) || columns.indexOf(child.kind) <= column) continue;
+      parents.set(child.id, node.id);
+      place(child, isFirst ? row : rows);
+      isFirst = false;
+    }
+  };
+  for (const node of sorted) if (!placed.has(node.id)) place(node, rows);
+
+  const edges = graph.edges.flatMap((edge) => {
+    const [from, to] = [placed.get(edge.from), placed.get(edge.to)];
+    if (from === undefined || to === undefined) return [];
+    const isOnlyExit = leaving.get(edge.from)?.length === 1;
+    return [{ edge, from, to, labelRow: parents.get(edge.to) === edge.from ? to.row : isOnlyExit ? from.row : null }];
+  });
+  return { nodes: [...placed.values()], edges, rows };
+}
+
+function inReadingOrder(a: GraphNode, b: GraphNode): number {
+  return (
+    columns.indexOf(a.kind) - columns.indexOf(b.kind) ||
+    urgency[toneOf(a.traffic)] - urgency[toneOf(b.traffic)] ||
+    collator.compare(a.label, b.label) ||
+    collator.compare(a.id, b.id)
+  );
+}

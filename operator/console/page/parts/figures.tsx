@@ -1,0 +1,122 @@
+// The figures of one node of the traffic graph, or of all traffic.
+
+import type { NodeFigures, Percentile, WindowName } from '#operator/console/api.ts';
+import { bytes, clock, count, duration, failureShare, rate, refusalRate, toneOf } from '../format.ts';
+import { linkTo } from '../state/address.ts';
+import { Card, Facts, Notice } from './basics.tsx';
+import { Chart, type Line } from './chart.tsx';
+
+const rateLines: readonly Line[] = [
+  { label: 'All', color: 'accent', of: (point) => point.rate },
+  { label: 'Refused', color: 'warning', of: refusalRate },
+  { label: 'Failed', color: 'error', of: (point) => point.failureRate },
+];
+const latencyLines: readonly Line[] = [{ label: 'Mean', color: 'accent', of: (point) => point.meanMs }];
+
+export function FigureSummary({ figures, window }: { readonly figures: NodeFigures; readonly window: WindowName }) {
+  const { windows, latency, history, requests } = figures;
+  if (requests === 0) {
+    return <Notice tone="info">No request has arrived here yet. Send one, and it appears within seconds.</Notice>;
+  }
+  const rates = windows[window];
+  return (
+    <div class="summary">
+      <dl class="card tiles">
+        <Tile name="Requests" value={rate(rates.rate)} note={`${count(requests)} in total`} />
+        <Tile name="Failed" value={failureShare(rates)} note={failureNote(figures)} tone={toneOf(rates)} />
+        <Tile name="Median" value={duration(latency?.p50 ?? null)} note={`P75 ${duration(latency?.p75 ?? null)}`} />
+        <Tile name="P99" value={duration(latency?.p99 ?? null)} note={`P99.9 ${duration(latency?.p999 ?? null)}`} />
+      </dl>
+      <Chart title="Rate" lines={rateLines} format={rate} history={history} />
+      <Chart title="Latency" lines={latencyLines} format={duration} history={history} />
+    </div>
+  );
+}
+
+function Tile(props: { readonly name: string; readonly value: string; readonly note: string; readonly tone?: string }) {
+  return (
+    <div class={props.tone}>
+      <dt>{props.name}</dt>
+      <dd class="value">{props.value}</dd>
+      <dd class="muted">{props.note}</dd>
+    </div>
+  );
+}
+
+function failureNote({ failingForSeconds, history }: NodeFigures): string {
+  if (failingForSeconds === null) {
+    const last = history.findLast(({ failureRate }) => failureRate > 0);
+    return last === undefined ? 'none recently' : `last at about ${clock(last.time).slice(0, 5)}`;
+  }
+  const minutes = Math.round(failingForSeconds / 60);
+  // The history only goes back 15 minutes.
+  if (minutes >= 15) return 'for 15 min or more';
+  return failingForSeconds < 60 ? 'began within a minute' : `began ${minutes} min ago`;
+}
+
+const percentiles: readonly (readonly [Percentile, string])[] = [
+  ['p25', 'P25'],
+  ['p50', 'P50'],
+  ['p75', 'P75'],
+  ['p95', 'P95'],
+  ['p98', 'P98'],
+  ['p99', 'P99'],
+  ['p999', 'P99.9'],
+];
+
+export function FigureDetails({ figures }: { readonly figures: NodeFigures }) {
+  const { latency, codes, windows } = figures;
+  const rates = (name: WindowName): string => `${rate(windows[name].rate)}, ${rate(windows[name].errorRate)} errors`;
+  const times = percentiles.map(([key, name]) => ({ name, value: latency?.[key] ?? 0, tone: '' }));
+  const statuses = Object.entries(codes).map(([name, value]) => ({
+    name,
+    value,
+    tone: Number(name) >= 500 ? 'error' : Number(name) >= 400 ? 'warning' : 'ok',
+    link: linkTo('live', { filter: `status == ${name}` }),
+  }));
+  return (
+    <div class="columns">
+      <Card title="Percentiles">
+        {latency === null ? <p class="padded muted">No recent requests.</p> : <Bars bars={times} format={duration} />}
+      </Card>
+      <Card title="Status codes" aside="last one to two minutes">
+        <Bars bars={statuses} format={count} />
+      </Card>
+      <Card title="Rates and totals">
+        <Facts
+          facts={[
+            ['1 minute', rates('1m')],
+            ['5 minutes', rates('5m')],
+            ['15 minutes', rates('15m')],
+            ['Requests', count(figures.requests)],
+            ['Errors (4xx and 5xx)', count(figures.errors)],
+            ['Received', bytes(figures.bytesIn)],
+            ['Sent', bytes(figures.bytesOut)],
+          ]}
+        />
+      </Card>
+    </div>
+  );
+}
+
+interface Bar {
+  readonly name: string;
+  readonly value: number;
+  readonly tone: string;
+  readonly link?: string;
+}
+
+function Bars({ bars, format }: { readonly bars: readonly Bar[]; readonly format: (value: number) => string }) {
+  const most = Math.max(Number.MIN_VALUE, ...bars.map(({ value }) => value));
+  return (
+    <ul class="bars">
+      {bars.map(({ name, value, tone, link }) => (
+        <li key={name} class={tone}>
+          {link === undefined ? <span>{name}</span> : <a href={link}>{name}</a>}
+          <span class="length" style={{ width: `${(100 * value) / most}%` }} />
+          <span class="number">{format(value)}</span>
+        </li>
+      ))}
+    </ul>
+  );
+}

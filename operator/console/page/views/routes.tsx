@@ -1,0 +1,40 @@
+import { Empty, Heading, Loaded } from '../parts/basics.tsx';
+import { Pager, Search, useListQuery } from '../parts/controls.tsx';
+import { RouteTable } from '../parts/route-table.tsx';
+import { linkTo } from '../state/address.ts';
+import { useRead } from '../state/use-read.ts';
+
+export function RoutesView() {
+  const query = useListQuery();
+  const routes = useRead('/api/routes', query, 5000);
+  return (
+    <>
+      <Heading title="Routes" about="Every path that the gateway serves. Open one to see its traffic.">
+        <Search label="Search hosts, paths and objects" />
+      </Heading>
+      <Loaded reading={routes}>
+        {(listing) =>
+          listing.total > 0 ? (
+            <div class="card">
+              <RouteTable rows={listing.rows} />
+              <Pager listing={listing} />
+            </div>
+          ) : query.q === '' ? (
+            <Empty title="There are no routes yet">
+              <p>
+                Routes come from HTTPServers, Ingresses and functions. If you have one,{' '}
+                <a href={linkTo('objects')}>check its findings</a>.
+              </p>
+            </Empty>
+          ) : (
+            <Empty title="No route matches">
+              <p>
+                If this is a URL, <a href={linkTo('why', { url: query.q })}>ask what the gateway does with it</a>.
+              </p>
+            </Empty>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}

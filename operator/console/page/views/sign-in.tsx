@@ -1,0 +1,89 @@
+// Signs in with a one-time link on a laptop, and with the person's own token in a cluster.
+
+import { useEffect, useState } from 'preact/hooks';
+import { Loaded, Notice, Prose } from '../parts/basics.tsx';
+import { linkTo, replaceAddress } from '../state/address.ts';
+import { post, read, signIn } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+
+export function codeOfLink(): string | null {
+  return /^#code=([^&]*)/.exec(location.hash)?.[1] ?? null;
+}
+
+export function SignIn() {
+  const session = useRead('/api/session', {}, 5000);
+  const [refusal, setRefusal] = useState('');
+  const code = codeOfLink();
+  useEffect(() => {
+    if (code === null) return;
+    void post('/api/session', { code }).then((outcome) => {
+      if ('value' in outcome) signIn(outcome.value.token, localStorage);
+      else setRefusal(outcome.fault.message);
+      // A browser that has used the link before still has its token, and continues with that.
+      replaceAddress(linkTo('traffic'));
+    });
+  }, [code]);
+  return (
+    <main class="sign-in card stack">
+      <img src="icon.svg" alt="" width={40} height={40} />
+      <h1>Sign in to Easegress</h1>
+      {refusal !== '' && (
+        <Notice tone="error">
+          <Prose text={refusal} />
+        </Notice>
+      )}
+      {code === null && (
+        <Loaded reading={session}>
+          {({ signIn: way }) =>
+            way === 'token' ? (
+              <TokenForm onRefusal={setRefusal} />
+            ) : (
+              <p>
+                Open the link that the gateway printed when it started. Each link works once, and{' '}
+                <code>easegress console</code> gets you a new one.
+              </p>
+            )
+          }
+        </Loaded>
+      )}
+    </main>
+  );
+}
+
+function TokenForm({ onRefusal }: { readonly onRefusal: (message: string) => void }) {
+  const [text, setText] = useState('');
+  const submit = async (): Promise<void> => {
+    // Terminals wrap long tokens, and people copy them from headers.
+    const bearer = text.replace(/^\s*bearer\s/i, '').replaceAll(/\s/g, '');
+    if (!/^[!-~]+$/.test(bearer)) return onRefusal('This is not a token. Paste the whole output of the command.');
+    const outcome = await read('/api/session', {}, { bearer });
+    if ('fault' in outcome) onRefusal(outcome.fault.message);
+    else if (outcome.value.user === null) onRefusal('The cluster does not accept this token. It may have expired.');
+    else signIn(bearer, sessionStorage);
+  };
+  return (
+    <form
+      class="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void submit();
+      }}
+    >
+      <p>
+        Use your own token for the cluster. The console only shows the objects that you may read. For a ServiceAccount,
+        run <code>kubectl create token NAME</code>.
+      </p>
+      <label>
+        Token
+        <input
+          type="password"
+          required
+          autocomplete="off"
+          value={text}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
+        />
+      </label>
+      <button class="primary">Sign in</button>
+    </form>
+  );
+}

@@ -1,0 +1,144 @@
+// The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
+
+import type { GraphNode, Overview, TrafficGraph, WindowName } from '#operator/console/api.ts';
+import { duration, failureShare, plural, rate, toneOf } from '../format.ts';
+import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
+import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
+import { Choices } from '../parts/controls.tsx';
+import { FigureDetails, FigureSummary } from '../parts/figures.tsx';
+import { linkTo, linkWith, useParam } from '../state/address.ts';
+import { useRead } from '../state/use-read.ts';
+
+const windows = [
+  ['', '1 min'],
+  ['5m', '5 min'],
+  ['15m', '15 min'],
+] as const;
+
+export function TrafficView({ overview }: { readonly overview: Overview | null }) {
+  const focus = useParam('focus');
+  const chosen = useParam('window');
+  const window: WindowName = chosen === '5m' || chosen === '15m' ? chosen : '1m';
+  const limit = useParam('routes') === 'more' ? 100 : 20;
+  const graph = useRead('/api/graph', { window, focus, limit });
+  const figures = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
+  const node = focus === '' ? undefined : figures?.node;
+  return (
+    <>
+      <Heading
+        title={node === undefined ? 'Traffic' : `${kindNames[node.kind]} ${node.label}`}
+        about={focus === '' ? <Scope overview={overview} /> : <Origin node={node} />}
+      >
+        <Choices label="Time window" param="window" choices={windows} />
+      </Heading>
+      <Loaded reading={graph}>
+        {(value) =>
+          value.nodes.length === 0 && focus === '' ? (
+            <>
+              <Problems graph={value} overview={overview} />
+              <NoRoutes overview={overview} />
+            </>
+          ) : (
+            <>
+              <CoverageNotice coverage={value.coverage} />
+              {focus === '' && <Problems graph={value} overview={overview} />}
+              {figures !== null && <FigureSummary figures={figures} window={window} />}
+              <Card
+                title="From listener to server"
+                aside="Edges show the rate and P99 · ✕ failed (5xx) · ⊘ refused (4xx)"
+              >
+                <TrafficGraphView graph={value} focus={focus} />
+                {value.omittedRoutes > 0 && (
+                  <div class="pager">
+                    {plural(value.omittedRoutes, 'more route is', 'more routes are')} not drawn.
+                    {limit < 100 && (
+                      <a class="button" href={linkWith({ routes: 'more' })}>
+                        Draw more
+                      </a>
+                    )}
+                    <a class="button" href={linkTo('routes')}>
+                      Search all routes
+                    </a>
+                  </div>
+                )}
+              </Card>
+              {figures !== null && figures.requests > 0 && <FigureDetails figures={figures} />}
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Scope({ overview }: { readonly overview: Overview | null }) {
+  if (overview === null) return <>All routes</>;
+  return <>{`${plural(overview.routes, 'route')} on ${plural(overview.proxies, 'proxy', 'proxies')}`}</>;
+}
+
+function Origin({ node }: { readonly node: GraphNode | undefined }) {
+  return (
+    <span class="row">
+      <a href={linkWith({ focus: '' })}>← All traffic</a>
+      {node?.object && <ObjectLink object={node.object} />}
+    </span>
+  );
+}
+
+/** Names the route with the most failures, so that nobody has to look for it in the graph. */
+function Problems({ graph, overview }: { readonly graph: TrafficGraph; readonly overview: Overview | null }) {
+  const failing = graph.nodes
+    .flatMap(({ traffic, ...node }) =>
+      node.kind === 'route' && traffic !== null && toneOf(traffic) === 'error' ? [{ ...node, traffic }] : [],
+    )
+    .toSorted((a, b) => b.traffic.failureRate - a.traffic.failureRate);
+  const [worst] = failing;
+  const broken = overview?.objects.error ?? 0;
+  const unread = overview?.fileFindings.length ?? 0;
+  if (worst === undefined && broken + unread === 0) return null;
+  return (
+    <Notice tone={worst === undefined ? 'warning' : 'error'}>
+      {worst !== undefined && (
+        <>
+          <a href={linkWith({ focus: worst.id })}>{worst.label}</a> fails {failureShare(worst.traffic)} of its requests
+          ({rate(worst.traffic.failureRate)}, P99 {duration(worst.traffic.p99)}).{' '}
+          {failing.length > 1 && `${plural(failing.length - 1, 'more route is', 'more routes are')} failing. `}
+          <a href={linkTo('failures', { kind: 'error' })}>See why</a>.{' '}
+        </>
+      )}
+      {broken > 0 && (
+        <>
+          <a href={linkTo('objects', { health: 'error' })}>{plural(broken, 'object has', 'objects have')} errors</a>
+          .{' '}
+        </>
+      )}
+      {unread > 0 && <a href={linkTo('objects')}>The files have {plural(unread, 'problem')}.</a>}
+    </Notice>
+  );
+}
+
+const firstRoute = `apiVersion: easegress.megaease.com/v1alpha1
+kind: FunctionSpec
+metadata: { name: hello }
+spec:
+  runtime: inline
+  route: { path: /hello }
+  source:
+    inline: export default () => new Response('Hello');`;
+
+function NoRoutes({ overview }: { readonly overview: Overview | null }) {
+  return (
+    <Empty title="There are no routes yet">
+      {overview?.mode === 'files' ? (
+        <>
+          <p>
+            Save this as <code>hello.yaml</code> in the folder that the gateway reads. Its route appears here at once.
+          </p>
+          <pre>{firstRoute}</pre>
+        </>
+      ) : (
+        <p>Create an Ingress or an HTTPServer. You only see the routes of objects that you may read.</p>
+      )}
+    </Empty>
+  );
+}
