@@ -1,6 +1,6 @@
 // `npm run bench`: our gateway beside nginx, haproxy, Caddy, Envoy and npm http-proxy, in interleaved rounds of one run.
 // `--check` judges and sets the exit code; `--short` is the quick form of `.ci/run --all`; `--only NAME,…` runs some of the
-// rows (those of rows.ts, and `idle`, `rest`, `memory`, `lookup`, `filters`, `observer`, `functions`); `--write` puts the tables into the README.
+// rows (those of rows.ts, and those of `further` below); `--write` puts the tables into the README.
 // `bench propagation` is in propagation.ts.
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -24,6 +24,7 @@ import { startOrigin, type Origin } from './origin.ts';
 import type { Peer } from './peers/peer.ts';
 import { measureRest } from './rest.ts';
 import { rows, type Row } from './rows.ts';
+import { measureScrape } from './scrape.ts';
 import { renderSections, verdictLines } from './table.ts';
 import { versionsOf } from './versions.ts';
 
@@ -43,7 +44,13 @@ const { values, positionals } = parseArgs({
 const { short } = values;
 const rounds = Number(values.rounds ?? (short ? 3 : 5));
 const seconds = Number(values.seconds ?? (short ? 1 : 3));
-const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', 'observer', 'functions'];
+/** Rows that have a table of their own in the README, and judge it themselves. */
+const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string; passed: boolean }>>> = {
+  functions: (dir) => measureFunctions(dir, rounds, seconds),
+  observer: (dir) => measureObserver(dir, short ? looseFactor : 1),
+  scrape: (dir) => measureScrape(dir, short ? 1 : rounds, short ? looseFactor : 1),
+};
+const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', ...Object.keys(ownTables)];
 
 if (positionals[0] === 'propagation') {
   const { runPropagation } = await import('./propagation.ts');
@@ -62,10 +69,8 @@ async function main(): Promise<number> {
   }
   const dir = mkdtempSync(path.join(tmpdir(), 'bench-'));
   try {
-    const functionsPass = !wanted('functions') || (await inlineFunctions(dir));
-    if (values.only === 'functions') return values.check && !functionsPass ? 1 : 0;
-    const observerPasses = !wanted('observer') || (await observer(dir));
-    if (values.only === 'observer') return values.check && !observerPasses ? 1 : 0;
+    const tablesPass = await measureOwnTables(dir);
+    if (values.only?.split(',').every((name) => name in ownTables) === true) return values.check && !tablesPass ? 1 : 0;
     await using origin = await startOrigin(dir);
     const results = await contests(dir, origin, wanted);
     if (short) await measureAgain(results, dir, origin);
@@ -94,10 +99,7 @@ async function main(): Promise<number> {
     console.log(`\n${verdictLines(verdicts, { loose: short })}`);
     const faults = results.flatMap((result) => result.faults);
     for (const fault of faults) console.log(`FAULT ${fault}`);
-    return values.check &&
-      (!functionsPass || !observerPasses || faults.length > 0 || verdicts.some(({ passed }) => !passed))
-      ? 1
-      : 0;
+    return values.check && (!tablesPass || faults.length > 0 || verdicts.some(({ passed }) => !passed)) ? 1 : 0;
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -142,21 +144,17 @@ function unmeasured(row: Row, peers: readonly Peer[], error: unknown): RowResult
   return { row, rounds: new Map(peers.map(({ name }) => [name, []])), memoryAfter: new Map(), faults: [fault] };
 }
 
-/** It has a table of its own. */
-async function inlineFunctions(dir: string): Promise<boolean> {
-  console.log('row functions: inline functions in a runner');
-  const { text, passed } = await measureFunctions(dir, rounds, seconds);
-  console.log(`\n${text}\n`);
-  if (values.write) keepFigures('functions', text);
-  return passed;
-}
-
-async function observer(dir: string): Promise<boolean> {
-  console.log('row observer: metrics, figures and access log');
-  const { text, passed } = await measureObserver(dir, short ? looseFactor : 1);
-  console.log(`\n${text}\n`);
-  if (values.write) keepFigures('observer', text);
-  return passed;
+async function measureOwnTables(dir: string): Promise<boolean> {
+  let allPassed = true;
+  for (const [name, measure] of Object.entries(ownTables)) {
+    if (!wanted(name)) continue;
+    console.log(`row ${name}`);
+    const { text, passed } = await measure(dir);
+    console.log(`\n${text}\n\n${name}: ${passed ? 'PASS' : 'FAIL'}\n`);
+    if (values.write) keepFigures(name, text);
+    allPassed &&= passed;
+  }
+  return allPassed;
 }
 
 async function idleConnections(): Promise<IdleMemory[]> {
