@@ -189,6 +189,21 @@ describe('lists', () => {
     expect((await fleet.read({ kinds: ['route'], sort, limit: 2 })).rows[0]?.id).toBe(routeOf(first));
   });
 
+  it('name the proxies that are missing, and are merged once for viewers who share an answer', async () => {
+    const fleet = fleetOf(2);
+    for (const thread of [0, 2]) fleet.send(requestTo('a'), 1, thread);
+    const { answers } = await fleet.askFleet('traffic', {});
+    const shared = {
+      answers: answers.map((one, at) => (at === 0 ? one : { ...one, value: { rows: 1 } })),
+      missing: [],
+    };
+    const askFleet: AskFleet = () => Promise.resolve(shared);
+    const result = await readFigures(askFleet);
+    expect(result).toMatchObject({ proxies: 1, missing: [{ who: 'proxy p' }] });
+    expect(result.rows[0]?.totals.requests).toBe(1);
+    expect(await readFigures(askFleet)).toBe(result);
+  });
+
   it('select what belongs to a unit', async () => {
     const fleet = fleetOf();
     for (const name of ['a', 'b']) fleet.send(requestTo(name));

@@ -9,7 +9,7 @@ import {
   type TrafficAnswer,
   type TrafficQuery,
 } from '#proxy/contract/traffic.ts';
-import { readAnswers, type AskFleet, type MissingAnswer } from '#operator/publish/ask-fleet.ts';
+import { readAnswers, type AskFleet, type FleetAnswers, type MissingAnswer } from '#operator/publish/ask-fleet.ts';
 import { figuresOf, type Figures } from './figures.ts';
 
 /** How much of the fleet a result covers. */
@@ -30,7 +30,8 @@ export interface FleetFigures extends Coverage {
 }
 
 /** `askFleet` gives equal questions the same object for a second, so viewers share the work of merging too. */
-const results = new WeakMap<object, Promise<FleetFigures>>();
+const results = new WeakMap<FleetAnswers, Promise<FleetFigures>>();
+const validated = new WeakMap<FleetAnswers, FleetAnswers<TrafficAnswer>>();
 
 /** Throws only if the query exceeds the bounds of `trafficQuery`. Callers may share a result and must not change it. */
 export async function readFigures(askFleet: AskFleet, input: TrafficQuery = {}): Promise<FleetFigures> {
@@ -47,7 +48,9 @@ async function gather(askFleet: AskFleet, query: FullQuery): Promise<FleetFigure
   const missing = new Map<string, MissingAnswer>();
   let proxies = 0;
   const ask = async (next: FullQuery): Promise<TrafficAnswer[]> => {
-    const read = readAnswers(await askFleet(trafficQuestion, next), trafficAnswer);
+    const raw = await askFleet(trafficQuestion, next);
+    const read = validated.get(raw) ?? readAnswers(raw, trafficAnswer);
+    validated.set(raw, read);
     for (const one of read.missing) missing.set(one.who, one);
     proxies = read.answers.length;
     return read.answers.map(({ value }) => value);
