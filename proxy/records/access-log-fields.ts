@@ -22,6 +22,13 @@ function cut(text: string, most: number): string {
   return text.length <= most ? text : `${text.slice(0, most)}...`;
 }
 
+const digitTexts = Array.from({ length: 1000 }, (_, value) => String(value).padStart(3, '0'));
+
+/** For a whole number from 0 to 999. */
+export function threeDigits(value: number): string {
+  return digitTexts[value] as string;
+}
+
 let secondOfText = Number.NaN;
 let textOfSecond = '';
 
@@ -33,13 +40,16 @@ export function formatTime(ms: number): string {
     secondOfText = second;
     textOfSecond = new Date(second * 1000).toISOString().slice(0, 20);
   }
-  const rest = whole - second * 1000;
-  return `${textOfSecond}${rest < 10 ? '00' : rest < 100 ? '0' : ''}${rest}Z`;
+  return `${textOfSecond}${threeDigits(whole - second * 1000)}Z`;
 }
+
+/** Texts of the spans below 100 ms: by microseconds below 1 ms, then by tenths of a millisecond. */
+const spanTexts = Array.from({ length: 2002 }, () => '');
 
 /** `12us`, `1.2ms`, `3.4s`. Only whole numbers are printed: turning a fraction into text costs five times as much. */
 export function formatSpan(ms: number): string {
-  if (ms < 1) return `${Math.round(ms * 1000)}us`;
+  if (ms < 1) return (spanTexts[Math.max(0, Math.round(ms * 1000))] ||= `${Math.max(0, Math.round(ms * 1000))}us`);
+  if (ms < 100) return (spanTexts[1001 + Math.round(ms * 10)] ||= `${tenths(ms)}ms`);
   return ms < 1000 ? `${tenths(ms)}ms` : `${tenths(ms / 1000)}s`;
 }
 
@@ -49,29 +59,31 @@ function tenths(value: number): string {
   return rest === 0 ? String(all / 10) : `${(all - rest) / 10}.${rest}`;
 }
 
-/** `pipeline(line): add(2us)->send(clientError,11.8ms)`. */
-export function formatTrace(trace: PipelineTrace): string {
-  let line = '';
+/** `pipeline(line): add(2us)->send(clientError,11.8ms)`. Names are escaped one by one, which spares a copy of the text. */
+export function formatTrace(trace: PipelineTrace, escape = escapeText): string {
+  let line = `pipeline(${escape(trace.pipeline)}`;
+  let before = '): ';
   for (const { node, result, durationMs } of trace.steps) {
-    if (line !== '') line += '->';
-    line += result === '' ? `${node}(${formatSpan(durationMs)})` : `${node}(${result},${formatSpan(durationMs)})`;
+    line += before + escape(node);
+    line += (result === '' ? '(' : `(${escape(result)},`) + formatSpan(durationMs);
+    before = ')->';
   }
-  return `pipeline(${trace.pipeline}): ${line === '' ? '<empty>' : line}`;
+  return trace.steps.length === 0 ? `${line}): <empty>` : `${line})`;
 }
 
 /** Easegress's tags: traces, upstream calls, filter remarks, and why the gateway generated the response. */
 export function formatTags(record: RequestRecord, escape = escapeText): string {
   let tags = '';
-  for (const trace of record.traces) tags = joinTag(tags, formatTrace(trace));
+  for (const trace of record.traces) tags = joinTag(tags, formatTrace(trace, escape));
   for (const { title, endpoint, durationMs } of record.upstreams) {
-    tags = joinTag(tags, `${title}#duration: ${formatSpan(durationMs)} ${endpoint}`);
+    tags = joinTag(tags, `${escape(title)}#duration: ${formatSpan(durationMs)} ${escape(endpoint)}`);
   }
-  for (const tag of record.tags) tags = joinTag(tags, tag);
+  for (const tag of record.tags) tags = joinTag(tags, escape(tag));
   if (record.error !== null) {
-    const detail = record.errorDetail === '' ? '' : `: ${short(record.errorDetail)}`;
+    const detail = record.errorDetail === '' ? '' : `: ${escape(short(record.errorDetail))}`;
     tags = joinTag(tags, `${record.errorLayer}: ${record.error}${detail}`);
   }
-  return escape(tags);
+  return tags;
 }
 
 function joinTag(tags: string, tag: string): string {

@@ -1,76 +1,100 @@
 // Access-log lines as JSON, with OpenTelemetry's names for what it has names for and `easegress.*` for the rest.
 // Built by hand from escaped pieces: a third of the cost of JSON.stringify over an object made for it, and ASCII only.
+// The cost grows with the number of pieces, so quotes belong to the constant ones, and those of a route are joined once.
 
-import { quoteJson } from './access-log-escape.ts';
-import { formatTime, formatTrace, short, userAgent } from './access-log-fields.ts';
+import { escapeJson } from './access-log-escape.ts';
+import { formatTime, formatTrace, short, threeDigits, userAgent } from './access-log-fields.ts';
 import type { RequestRecord } from './record.ts';
 
 /** One line without its end. `more` are further members, each with a comma before it. */
 export function formatJson(record: RequestRecord, more = ''): string {
-  const target = short(record.target);
+  const { peer, realIp, scheme, version } = record;
+  const target = escapeJson(short(record.target));
   const query = target.indexOf('?');
-  let line =
-    `{"timestamp":"${formatTime(record.time)}"` +
-    `,"http.request.method":${quoteJson(short(record.method))}` +
-    `,"url.scheme":${quoteJson(record.scheme)}` +
-    `,"url.path":${quoteJson(query === -1 ? target : target.slice(0, query))}`;
-  if (query !== -1) line += `,"url.query":${quoteJson(target.slice(query + 1))}`;
+  const client = escapeJson(realIp);
+  let line = `{"timestamp":"${formatTime(record.time)}`;
   line +=
-    `,"server.address":${quoteJson(short(record.authority))}` +
-    `,"server.port":${record.peer.localPort}` +
-    `,"client.address":${quoteJson(record.realIp)}` +
-    `,"network.peer.address":${quoteJson(record.peer.address)}` +
-    `,"network.peer.port":${record.peer.port}` +
-    `,"network.protocol.name":"http"` +
-    `,"network.protocol.version":${quoteJson(record.version)}` +
-    `,"http.response.status_code":${record.status}` +
-    `,"http.server.request.duration":${seconds(record.durationMs)}` +
-    `,"http.request.size":${record.bytesIn}` +
-    `,"http.response.size":${record.bytesOut}`;
+    record.method === 'GET'
+      ? '","http.request.method":"GET'
+      : `","http.request.method":"${escapeJson(short(record.method))}`;
+  if (scheme === 'https') line += '","url.scheme":"https","url.path":"';
+  else if (scheme === 'http') line += '","url.scheme":"http","url.path":"';
+  else line += `","url.scheme":"${escapeJson(short(scheme))}","url.path":"`;
+  line += query === -1 ? target : `${target.slice(0, query)}","url.query":"${target.slice(query + 1)}`;
+  line += `","server.address":"${escapeJson(short(record.authority))}","server.port":${peer.localPort}`;
+  line += `,"client.address":"${client}","network.peer.address":"${peer.address === realIp ? client : escapeJson(peer.address)}`;
+  line += `","network.peer.port":${peer.port},"network.protocol.name":"http","network.protocol.version":"`;
+  line += version === '1.1' || version === '2' ? version : escapeJson(version);
+  line += `","http.response.status_code":${record.status},"http.server.request.duration":${seconds(record.durationMs)}`;
+  line += `,"http.request.size":${record.bytesIn},"http.response.size":${record.bytesOut}`;
   const agent = userAgent(record);
-  if (agent !== '') line += `,"user_agent.original":${quoteJson(agent)}`;
+  if (agent !== '') line += `,"user_agent.original":"${escapeJson(agent)}"`;
   if (record.error !== null) {
-    line += `,"error.type":${quoteJson(record.error)},"easegress.layer":${quoteJson(record.errorLayer)}`;
-    if (record.errorDetail !== '') line += `,"error.message":${quoteJson(short(record.errorDetail))}`;
+    line += `,"error.type":"${record.error}","easegress.layer":"${record.errorLayer}"`;
+    if (record.errorDetail !== '') line += `,"error.message":"${escapeJson(short(record.errorDetail))}"`;
   }
   if (record.traceId !== '') line += `,"trace_id":"${record.traceId}"`;
   if (record.spanId !== '') line += `,"span_id":"${record.spanId}"`;
-  return `${line}${routeFields(record)}${traceFields(record)}${more}}`;
+  const route = routeText(record);
+  line += route.start;
+  if (record.requestId !== '') line += `,"easegress.request_id":"${escapeJson(record.requestId)}"`;
+  return `${line}${route.end}${traceFields(record)}${more}}`;
 }
 
-function routeFields(record: RequestRecord): string {
-  let line = `,"easegress.listener":${quoteJson(record.listener)}`;
-  if (record.requestId !== '') line += `,"easegress.request_id":${quoteJson(record.requestId)}`;
-  if (record.owner !== '') line += `,"easegress.owner":${quoteJson(record.owner)}`;
-  if (record.rule !== '') line += `,"easegress.rule":${quoteJson(record.rule)},"easegress.path":${record.pathIndex}`;
-  if (record.pipelineTitle !== '') line += `,"easegress.pipeline":${quoteJson(record.pipelineTitle)}`;
-  return line;
+interface RouteText extends Pick<RequestRecord, 'listener' | 'owner' | 'pipelineTitle'> {
+  /** The members before the request's ID, and those after it. */
+  readonly start: string;
+  readonly end: string;
 }
 
-function traceFields(record: RequestRecord): string {
-  let line = '';
-  if (record.traces.length > 0) line += `,"easegress.trace":${textList(record.traces, formatTrace)}`;
-  if (record.tags.length > 0) line += `,"easegress.tags":${textList(record.tags, (tag) => tag)}`;
-  if (record.upstreams.length === 0) return line;
-  line += ',"easegress.upstreams":[';
-  for (const [index, call] of record.upstreams.entries()) {
-    line +=
-      `${index === 0 ? '' : ','}{"upstream":${quoteJson(call.title)},"endpoint":${quoteJson(call.endpoint)}` +
-      `,"status":${call.status},"duration":${seconds(call.durationMs)}`;
-    line += call.error === null ? '}' : `,"error":${quoteJson(call.error)}}`;
+/** At this number of texts, about 8 MiB, the cache is cleared and refilled on use. */
+const maxRoutes = 16_384;
+/** By rule, then by the index of the path. */
+const routes = new Map<string, Map<number, RouteText>>();
+let routeCount = 0;
+
+function routeText({ listener, owner, rule, pathIndex, pipelineTitle }: RequestRecord): RouteText {
+  const known = routes.get(rule)?.get(pathIndex);
+  if (known?.listener === listener && known.owner === owner && known.pipelineTitle === pipelineTitle) return known;
+  if (known === undefined && ++routeCount > maxRoutes) {
+    routes.clear();
+    routeCount = 1;
   }
-  return `${line}]`;
+  // Unlike `+`, join() makes one flat string.
+  const start = [',"easegress.listener":"', escapeJson(listener), '"'].join('');
+  const end = [
+    owner === '' ? '' : `,"easegress.owner":"${escapeJson(owner)}"`,
+    rule === '' ? '' : `,"easegress.rule":"${escapeJson(rule)}","easegress.path":${pathIndex}`,
+    pipelineTitle === '' ? '' : `,"easegress.pipeline":"${escapeJson(pipelineTitle)}"`,
+  ].join('');
+  const text = { listener, owner, pipelineTitle, start, end };
+  routes.set(rule, (routes.get(rule) ?? new Map<number, RouteText>()).set(pathIndex, text));
+  return text;
 }
 
-function textList<T>(items: readonly T[], textOf: (item: T) => string): string {
-  let list = '[';
-  for (let i = 0; i < items.length; i++) list += `${i === 0 ? '' : ','}${quoteJson(textOf(items[i] as T))}`;
-  return `${list}]`;
+function traceFields({ traces, tags, upstreams }: RequestRecord): string {
+  let line = '';
+  let before = ',"easegress.trace":["';
+  for (const trace of traces) {
+    line += before + formatTrace(trace, escapeJson);
+    before = '","';
+  }
+  if (traces.length > 0) line += '"]';
+  if (tags.length > 0) line += `,"easegress.tags":["${tags.map(escapeJson).join('","')}"]`;
+  before = ',"easegress.upstreams":[{"upstream":"';
+  for (const call of upstreams) {
+    line += `${before}${escapeJson(call.title)}","endpoint":"${escapeJson(call.endpoint)}`;
+    line += `","status":${call.status},"duration":${seconds(call.durationMs)}`;
+    if (call.error !== null) line += `,"error":"${call.error}"`;
+    before = '},{"upstream":"';
+  }
+  return upstreams.length === 0 ? line : `${line}}]`;
 }
 
 /** Seconds with microseconds, by whole numbers: turning a fraction into text costs five times as much. */
 function seconds(ms: number): string {
   const micros = Math.round(ms * 1000);
-  const rest = micros % 1_000_000;
-  return `${(micros - rest) / 1_000_000}.${String(1_000_000 + rest).slice(1)}`;
+  const millis = Math.floor(micros / 1000);
+  const whole = Math.floor(millis / 1000);
+  return (whole === 0 ? '0.' : `${whole}.`) + threeDigits(millis - whole * 1000) + threeDigits(micros - millis * 1000);
 }

@@ -114,6 +114,11 @@ describe('the form of a line', () => {
     expect(formatText(record({ upstreams, owner: 'owner/HTTPServer/default/web' }), format)).toBe(line);
   });
 
+  it('names the pipeline that a route has now', () => {
+    const { lines } = logged({}, { rule: 'r', pipelineTitle: 'old' }, { rule: 'r', pipelineTitle: 'new' });
+    expect(JSON.parse(lines[1] ?? '')).toMatchObject({ 'easegress.pipeline': 'new' });
+  });
+
   it('follows a clock that jumps in either direction', () => {
     const times = ['2026-11-24T07:05:09.004Z', '1969-12-31T23:59:59.500Z', '2099-01-01T00:00:00.000Z'];
     const lines = times.map((time) => formatText(record({ time: Date.parse(time) }), '{{Time}}'));
@@ -133,6 +138,7 @@ describe('hostile values', () => {
     owner: text,
     pipelineTitle: text,
     tags: [text],
+    traces: [{ pipeline: text, unit: text, steps: [{ node: text, result: text, durationMs: 1 }] }],
     requestHeaders: HeaderList.of(['User-Agent', text]),
     responseHeaders: HeaderList.of(['Server', text]),
     upstreams: [{ upstream: text, title: text, endpoint: text, status: 0, durationMs: 1, error: null }],
@@ -145,6 +151,14 @@ describe('hostile values', () => {
       expect(line).toMatch(/^[ -~]*$/);
       expect(JSON.parse(line)).not.toHaveProperty('forged');
     }
+  });
+
+  it('get the same default line as from its template', () => {
+    const template =
+      '[{{Time}}] [{{RemoteAddr}} {{RealIP}} {{Method}} {{URI}} {{Proto}} {{StatusCode}}] ' +
+      '[{{Duration}} rx:{{ReqSize}}B tx:{{RespSize}}B] [{{Host}} "{{UserAgent}}"] [{{Tags}}]';
+    for (const one of [record(), { ...hostile, version: '2' }])
+      expect(formatText(one, '')).toBe(formatText(one, template));
   });
 
   it('cannot be multiplied by a template', () => {

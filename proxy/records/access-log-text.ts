@@ -3,14 +3,11 @@
 
 import { accessLogLimits, parseTemplate } from '#proxy/contract/access-log.ts';
 import { escapeJson, escapeText } from './access-log-escape.ts';
-import { type Escape, type Piece, pieceOf } from './access-log-variables.ts';
+import { formatSpan, formatTags, formatTime, short, userAgent } from './access-log-fields.ts';
+import { type Escape, hostPort, type Piece, pieceOf, protocolOf } from './access-log-variables.ts';
 import type { RequestRecord } from './record.ts';
 
 export type Template = (record: RequestRecord) => string;
-
-const defaultAccessLogFormat =
-  '[{{Time}}] [{{RemoteAddr}} {{RealIP}} {{Method}} {{URI}} {{Proto}} {{StatusCode}}] ' +
-  '[{{Duration}} rx:{{ReqSize}}B tx:{{RespSize}}B] [{{Host}} "{{UserAgent}}"] [{{Tags}}]';
 
 /** Formats come from specs, so there are few. At this limit the cache is cleared and refilled on use. */
 const maxFormats = 1024;
@@ -18,13 +15,27 @@ const compiled = new Map<string, Template>();
 
 /** One line without its end. `` as format means the default one. */
 export function formatText(record: RequestRecord, format: string): string {
+  if (format === '') return defaultLine(record);
   let template = compiled.get(format);
   if (template === undefined) {
     if (compiled.size >= maxFormats) compiled.clear();
-    template = compileLine(format === '' ? defaultAccessLogFormat : format);
+    template = compileLine(format);
     compiled.set(format, template);
   }
   return template(record);
+}
+
+/** Written out, because a template makes an indirect call for each variable. A test compares it with its template. */
+function defaultLine(record: RequestRecord): string {
+  const { peer, method, version } = record;
+  return (
+    `[${formatTime(record.time)}] [${hostPort(peer.address, peer.port)} ${escapeText(record.realIp)}` +
+    (method === 'GET' ? ' GET ' : ` ${escapeText(short(method))} `) +
+    escapeText(short(record.target)) +
+    (version === '1.1' ? ' HTTP/1.1 ' : ` ${protocolOf(version)} `) +
+    `${record.status}] [${formatSpan(record.durationMs)} rx:${record.bytesIn}B tx:${record.bytesOut}B] [` +
+    `${escapeText(short(record.authority))} "${escapeText(userAgent(record))}"] [${formatTags(record)}]`
+  );
 }
 
 /** A format that is written as a JSON object gets JSON's escapes, so that its lines can be parsed. */

@@ -8,6 +8,7 @@ import {
   formatTags,
   formatTime,
   short,
+  threeDigits,
   userAgent,
 } from './access-log-fields.ts';
 import type { RequestRecord } from './record.ts';
@@ -81,15 +82,15 @@ function commonTime(ms: number): string {
 /** `12.340`, by whole numbers like formatSpan. */
 function milliseconds(ms: number): string {
   const micros = Math.round(ms * 1000);
-  const rest = micros % 1000;
-  return `${(micros - rest) / 1000}.${String(1000 + rest).slice(1)}`;
+  const whole = Math.floor(micros / 1000);
+  return `${whole}.${threeDigits(micros - whole * 1000)}`;
 }
 
-function hostPort(address: string, port: number): string {
+export function hostPort(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
-function protocolOf(version: string): string {
+export function protocolOf(version: string): string {
   if (version === '1.1') return 'HTTP/1.1';
   return version === '2' ? 'HTTP/2.0' : `HTTP/${version}`;
 }
