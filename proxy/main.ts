@@ -38,7 +38,9 @@ import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
 import { StreamSource, streamSource } from '#proxy/sources/stream.ts';
+import { registerSpanMetrics } from '#proxy/tracing/span-metrics.ts';
 import type { ProxySettings } from './settings.ts';
+import { proxyTracingOf } from './tracing-settings.ts';
 
 export interface ProxyOptions {
   /** Default: the operator that the settings name. */
@@ -81,6 +83,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     {
       ...settings,
       ...accessLogSettings(settings),
+      tracing: proxyTracingOf(settings, settings.name),
       ...(options.tellsRejections === true ? { tellsRejections: true } : {}),
     },
     log,
@@ -91,6 +94,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   registerMetrics(metrics, serving);
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);
+  registerSpanMetrics(metrics, serving.series);
   registerLimitMetrics(metrics, runtime.memory.budgets);
   registerDemandMetrics(metrics, serving.parts);
   answerAboutRequests(runtime, metrics);

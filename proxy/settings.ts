@@ -8,6 +8,7 @@ import { memoryLimit } from '#proxy/process/memory-room.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import { accessLogFlags } from '#proxy/records/access-log-settings.ts';
+import { tracingFlags } from './tracing-settings.ts';
 
 export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
 
@@ -130,6 +131,7 @@ export const proxySettingsSchema = z.strictObject({
   readyUntil: oneOf('close', 'sigterm')
     .prefault('close')
     .describe('when /readyz starts to fail: close (after --grace), or sigterm for load balancers that poll it'),
+  ...tracingFlags.shape,
   maxSeries: numberField(0, 1_000_000)
     .prefault('20000')
     .describe('maximum number of names, such as routes, with their own metrics; others are counted together'),

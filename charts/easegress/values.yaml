@@ -381,6 +381,30 @@ proxy:
   accessLogKeepSlowerThan: ''
   # URL of an OpenTelemetry collector that gets the access log, such as http://collector.monitoring:4318.
   accessLogOtlp: ''
+  # Tracing of all routes, also those of Ingresses. An HTTPServer can replace these settings (docs/tracing.md).
+  tracing:
+    # URL of the collector, such as http://otel-collector.observability:4318. Empty: no tracing.
+    endpoint: ''
+    # http/protobuf, http/json or grpc for OTLP, or zipkin.
+    protocol: http/protobuf
+    # Secret whose key `headers` has the headers for the collector as name=value, comma-separated.
+    headersSecret: ''
+    # all, or selected: only routes whose object asks for it.
+    routes: all
+    # Fraction of new traces to export.
+    sampleRate: 1
+    # Also export requests that take this long, such as 500ms, if they were not sampled.
+    keepSlowerThan: ''
+    # Also export failed requests that were not sampled.
+    keepFailed: false
+    # Name of the gateway in traces.
+    serviceName: easegress
+    # Attributes of the service, such as deployment.environment.name.
+    attributes: {}
+    # Headers that pass a trace on to servers: trace-context, b3 or b3-multi.
+    headerFormat: trace-context
+    # Continue the traces of clients and follow their sampling decision.
+    trustIncoming: true
   # CIDRs of peers whose forwarding headers are trusted.
   trustedPeers: []
   # CIDRs of peers whose connections start with a PROXY header.

@@ -129,7 +129,28 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/pipeline',
       'proxy/records',
       'proxy/router',
+      'proxy/tracing',
       ...contract,
+    ],
+  },
+  // Trace headers, sampling and spans.
+  'proxy/tracing': {
+    rooms: [
+      'proxy/exchange',
+      'proxy/otlp',
+      'proxy/pipeline',
+      'proxy/process',
+      'proxy/records/record.ts',
+      'proxy/router',
+      'proxy/upstream/connect-policy.ts',
+      'proxy/upstream/outbound.ts',
+      ...contract,
+    ],
+    packages: [
+      '@opentelemetry/api',
+      '@opentelemetry/otlp-transformer',
+      '@opentelemetry/resources',
+      '@opentelemetry/sdk-trace',
     ],
   },
   // Sends spans and log records to collectors.
@@ -177,6 +198,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'proxy/router',
       'proxy/sample',
       'proxy/threads',
+      'proxy/tracing',
       'proxy/upstream',
       ...contract,
     ],
@@ -222,9 +244,10 @@ export const rooms: Readonly<Record<string, Room>> = {
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },
   'proxy/main.ts': { rooms: ['proxy'] },
   'proxy/settings.ts': {
-    rooms: ['proxy/primitives', 'proxy/process', 'proxy/records/access-log-settings.ts'],
+    rooms: ['proxy/primitives', 'proxy/process', 'proxy/records/access-log-settings.ts', 'proxy/tracing-settings.ts'],
     packages: ['zod'],
   },
+  'proxy/tracing-settings.ts': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
 
   // Translates annotations of ingress-nginx into fields of our own pipelines.
   'operator/nginx': {

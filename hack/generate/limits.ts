@@ -47,6 +47,7 @@ import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
 import { wasmRows } from './wasm-limits.ts';
+import { tracingRows } from './tracing-limits.ts';
 
 type Row = readonly [what: string, most: string, setting: string, above: string];
 
@@ -289,6 +290,7 @@ function processes(): Row[] {
   return [
     ...accessLogRows(size),
     ...figureRows(size),
+    ...tracingRows,
     [
       'cached responses of a proxy',
       `${size(defaultCacheBytes)}, or an eighth of the container's memory limit if that is less; in a Pod of the chart without a limit, at most a quarter of its request`,

@@ -143,6 +143,23 @@ const rules: Readonly<Record<string, Json>> = {
   },
   'proxy.accessLogKeepSlowerThan': text('^([0-9]+([.][0-9]+)?(ms|s|m|h))*$'),
   'proxy.accessLogOtlp': text('^$|^https?://[^@ ]+$'),
+  'proxy.tracing.endpoint': text('^$|^https?://[^@/ ]+(/[^ ]*)?$'),
+  'proxy.tracing.protocol': oneOf('http/protobuf', 'http/json', 'grpc', 'zipkin'),
+  'proxy.tracing.headersSecret': text(`^$|^${names}$`),
+  'proxy.tracing.routes': oneOf('all', 'selected'),
+  // `--set` passes fractions as text.
+  'proxy.tracing.sampleRate': {
+    type: ['number', 'string'],
+    minimum: 0,
+    maximum: 1,
+    pattern: '^(0([.][0-9]+)?|1([.]0+)?)$',
+  },
+  'proxy.tracing.keepSlowerThan': text('^([0-9]+([.][0-9]+)?(ms|s|m|h))*$'),
+  'proxy.tracing.attributes': {
+    type: ['object', 'null'],
+    additionalProperties: { type: ['string', 'number', 'boolean'] },
+  },
+  'proxy.tracing.headerFormat': oneOf('trace-context', 'b3', 'b3-multi'),
   'proxy.trustedPeers': texts(cidr),
   'proxy.proxyProtocolFrom': texts(cidr),
   'proxy.allowUpstreams': texts(cidr),

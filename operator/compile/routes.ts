@@ -25,6 +25,7 @@ import {
 import type { CompiledUnit } from './result.ts';
 import { lostHosts } from './tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
+import { compileTracing } from './tracing.ts';
 
 /** Key: the HTTPServer's object key. */
 export const serverCell: CellKind<Output> = {
@@ -108,6 +109,11 @@ function compileServer(
     accessLogFormat: spec.accessLogFormat,
     ...accessLogOf({ accessLog: spec.accessLog }),
   };
+  if (spec.tracing !== undefined) {
+    const tracing = compileTracing(read, spec.tracing, source.origin);
+    content.tracing = tracing.content;
+    diagnostics.push(...tracing.diagnostics);
+  }
   if (https) {
     const referred = referredCertificates(read, spec, source, former);
     diagnostics.push(...referred.diagnostics);

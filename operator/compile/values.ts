@@ -5,7 +5,14 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/contract/units.ts';
-import { isElsewhere, pathId, sourceId, sourcesIn, type ValueSource } from '#proxy/primitives/sourced-text.ts';
+import {
+  isElsewhere,
+  pathId,
+  sourceId,
+  type SourcedText,
+  sourcesIn,
+  type ValueSource,
+} from '#proxy/primitives/sourced-text.ts';
 import { formatPath } from '#operator/resources/finding.ts';
 import { namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -142,6 +149,14 @@ export function valuesIn(
     ...(Object.keys(values).length === 0 ? {} : { values }),
     ...(Object.keys(sharedValues).length === 0 ? {} : { sharedValues }),
   };
+}
+
+/** For a field outside of pipelines, without which requests are still served. `missing` says why, with a remedy. */
+export function optionalText(read: Reader, field: SourcedText, origin: Origin): string | { readonly missing: string } {
+  if (typeof field === 'string') return field;
+  const found = valueOf(read, field.valueFrom, { origin, withoutFiles }, { object: origin, path: '' });
+  if ('cell' in found) return Buffer.from(found.base64, 'base64').toString();
+  return { missing: found.message.replace(closes, '') };
 }
 
 interface ValueUser {

@@ -3,6 +3,7 @@
 
 import type { HostTls } from '#proxy/contract/host-tls.ts';
 import type { Action, Step } from '#proxy/filters/schemas.ts';
+import type { PathTracing } from '#proxy/contract/tracing.ts';
 import type { Snippets } from './snippets/model.ts';
 
 /** Fields as people write them in a Pipeline. */
@@ -26,6 +27,8 @@ export interface Route {
   httpsRedirect: boolean | 'always' | null;
   /** Bytes; 0 for no limit. */
   maxBodySize: number;
+  /** Absent = as the proxies trace all routes. */
+  tracing?: PathTracing;
   hostSettings: HostSetting[];
   tls: Omit<HostTls, 'passthrough'>;
   /** `unprotected`: only if that bypasses no restriction of the host. */

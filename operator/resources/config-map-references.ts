@@ -8,7 +8,7 @@ import { functionReferences } from './function-references.ts';
 import { hasNginxClass } from './nginx-class.ts';
 import type { RawObject } from './object.ts';
 
-const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter']);
+const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter', 'HTTPServer']);
 /** Maximum number per object. Further ones are ignored. */
 const most = 1024;
 
@@ -25,7 +25,7 @@ export function configMapReferences(object: RawObject, nginx?: NginxOptions): re
   }
   if (!kinds.has(kind)) return functionReferences(object, 'ConfigMap').map((name) => `${namespace}/${name}`);
   const found = new Set<string>();
-  collect(spec, namespace, found);
+  collect(kind === 'HTTPServer' ? spec['tracing'] : spec, namespace, found);
   return [...found];
 }
 

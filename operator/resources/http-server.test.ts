@@ -210,23 +210,11 @@ describe('HTTPServer says what is wrong:', () => {
       'InvalidField spec.certificateRefs',
       '`https: true`',
     ],
-    ['tracing', { port: 1, tracing: { serviceName: 'a' } }, 'NotYetActive spec.tracing', 'no effect'],
     [
-      'a cache of a pool',
-      rule({
-        backend: '',
-        backendPool: {
-          servers: [{ url: 'http://a' }],
-          spanName: 'a',
-        },
-      }),
-      `NotYetActive ${here}.backendPool.spanName`,
-    ],
-    [
-      'a span name',
-      rule({ backend: '', backendPool: { servers: [{ url: 'http://a' }], spanName: 'a' } }),
-      `NotYetActive ${here}.backendPool.spanName`,
-      'spanName',
+      'tags of servers',
+      rule({ backend: '', backendPool: { servers: [{ url: 'http://a' }], serverTags: ['a'] } }),
+      `NotYetActive ${here}.backendPool.serverTags`,
+      'serverTags',
     ],
   ]);
 

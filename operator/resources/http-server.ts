@@ -205,7 +205,7 @@ const fields = z.strictObject({
   ).optional(),
   limits: portLimitsSchema.optional(),
   cacheSize: integer('Has no effect: routing needs no cache.', 0, 4_294_967_295).default(0),
-  tracing: tracingSchema.meta({ inactive: true }).optional(),
+  tracing: tracingSchema.optional(),
   ipFilter: ipFilterSchema.optional(),
   // Protects: without the rules, requests for these hosts would go to a server that matches any host.
   rules: list(ruleSchema, mostRules, 'Rules, tried in order.').meta({ protects: true }).default([]),

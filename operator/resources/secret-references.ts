@@ -8,6 +8,7 @@ import { isOfClass } from './class-name.ts';
 import { functionReferences } from './function-references.ts';
 import { knativeClassOf } from './knative-ingress.ts';
 import type { RawObject } from './object.ts';
+import { tracingSchema } from './tracing.ts';
 
 /** Above the limits of all schemas. Further references are ignored. */
 const most = 1024;
@@ -31,9 +32,9 @@ export function secretReferences(
     for (const entry of entries(spec['tls'])) add(entry['secretName'], namespace);
   } else if (kind === 'KnativeIngress' && knativeClassOf(annotations) === knativeClass) {
     for (const entry of entries(spec['tls'])) add(entry['secretName'], entry['secretNamespace']);
-  } else if (kind === 'HTTPServer') {
-    for (const entry of entries(spec['certificateRefs'])) add(entry['name'], entry['namespace']);
   } else {
+    if (kind === 'HTTPServer')
+      for (const entry of entries(spec['certificateRefs'])) add(entry['name'], entry['namespace']);
     for (const name of functionReferences(object, 'Secret')) add(name, namespace);
     for (const { source } of filterSources(kind, spec)) {
       if (source.secretKeyRef !== undefined) add(source.secretKeyRef.name, source.secretKeyRef.namespace);
@@ -47,8 +48,9 @@ export function fileReferences({ kind, spec }: RawObject): readonly string[] {
   return [...new Set(filterSources(kind, spec).flatMap(({ source }) => source.file ?? []))];
 }
 
-/** References of filters to Secrets, ConfigMaps and files. */
+/** References of filters and exporters to Secrets, ConfigMaps and files. */
 function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
+  if (kind === 'HTTPServer') return sourcesIn(tracingSchema, spec['tracing']);
   return filtersIn(kind, spec).flatMap(sourcesOf);
 }
 

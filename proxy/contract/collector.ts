@@ -26,3 +26,11 @@ export function collectorUrl(endpoint: string, insecure = false): string | null 
   if (url === null || url.hostname === '' || url.username !== '' || url.password !== '') return null;
   return url.protocol === 'http:' || url.protocol === 'https:' ? url.href : null;
 }
+
+const transportHeader =
+  /^(connection|content-(length|type|encoding)|host|keep-alive|proxy-connection|te|transfer-encoding|upgrade)$/i;
+
+/** Whether both HTTP and gRPC can carry the header. */
+export function isCollectorHeader(name: string, value: string): boolean {
+  return /^[\w.-]+$/.test(name) && !transportHeader.test(name) && /^[\x20-\x7e]*$/.test(value);
+}

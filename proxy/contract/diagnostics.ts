@@ -11,6 +11,7 @@ import { resilienceDiagnostics } from './resilience-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
 import { valueDiagnostics } from './value-diagnostics.ts';
 import type { Origin } from './units.ts';
+import { tracingDiagnostics } from './tracing-diagnostics.ts';
 
 export type Severity = 'error' | 'warning' | 'info';
 
@@ -31,6 +32,7 @@ export const diagnosticCodes = {
       'Correct the line that the message names. The last readable version of the file is served until the process restarts.',
   },
   ...valueDiagnostics,
+  ...tracingDiagnostics,
   FileTooLarge: {
     severity: 'error',
     title: 'File too large',

@@ -20,6 +20,7 @@ import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
+import { pathTracing, tracingContent } from './tracing.ts';
 
 const unitName = z.string().min(1).max(1024);
 const ms = z.number().int().min(0);
@@ -125,6 +126,7 @@ const ownerContent = z.strictObject({
   fallthrough: z.strictObject({ beforePipeline: z.boolean(), pipeline: z.boolean() }),
   accessLogFormat: z.string(),
   accessLog: accessLogContent.omit({ format: true }).optional().meta({ since: 14 }),
+  tracing: tracingContent.optional().meta({ since: 14 }),
 });
 
 export const hostMatch = z.discriminatedUnion('kind', [
@@ -176,6 +178,7 @@ export const pathContent = z.strictObject({
   clientMaxBodySize: z.number().int(),
   setHeaders: z.record(z.string(), z.string()),
   accessLog: accessLogContent.optional().meta({ since: 14 }),
+  tracing: pathTracing.optional().meta({ since: 14 }),
 });
 export type PathContent = z.infer<typeof pathContent>;
 

@@ -34,6 +34,7 @@ import { blockOf, connectionsKey } from '#proxy/threads/shared-memory.ts';
 import type { Staged } from './staged.ts';
 import type { BindAddress, SharedBlock } from '#proxy/threads/thread-messages.ts';
 import type { Tunnels } from '#proxy/requests/tunnels.ts';
+import type { Tracing } from '#proxy/tracing/tracing.ts';
 
 /**
  * Called for errors outside of requests: slow request heads, clients that stop reading, and connections closed to free
@@ -46,6 +47,7 @@ export interface PortKit {
   readonly index: number;
   readonly reusePort: boolean;
   readonly observer: RequestObserver;
+  readonly tracing?: Tracing;
   readonly trustedPeers: CidrSet;
   /** Default: true. */
   readonly requestIds?: boolean;
@@ -198,6 +200,7 @@ export class Ports {
       tunnels: this.scope.tunnels,
       slot: (pipeline) => this.scope.pipeline(pipeline),
       observer: this.kit.observer,
+      tracing: this.kit.tracing,
       onShed: (what) => this.kit.onShed?.(what),
       now: () => performance.now(),
       wallClock: () => Date.now(),

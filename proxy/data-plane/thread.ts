@@ -34,6 +34,9 @@ import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/threads/thread-host.ts';
 import type { FromThread } from '#proxy/threads/thread-messages.ts';
+import type { ProxyTracing } from '#proxy/contract/tracing.ts';
+import { countSpans } from '#proxy/tracing/span-metrics.ts';
+import { Tracing } from '#proxy/tracing/tracing.ts';
 
 /** Start options. Copied to the worker, except for shared memory. */
 export interface ThreadStart extends AccessLogStart {
@@ -44,6 +47,7 @@ export interface ThreadStart extends AccessLogStart {
   readonly reusePort: boolean;
   readonly trustedPeers: readonly string[];
   readonly requestIds?: boolean;
+  readonly tracing?: ProxyTracing;
   readonly proxyProtocolFrom?: readonly string[];
   /** 0 means unlimited. */
   readonly maxConnectionsPerAddress?: number;
@@ -101,6 +105,11 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
   const connectPolicy = connectPolicyOf(start);
+  const tracing = new Tracing(start.tracing, {
+    outbound: new Outbound(connectPolicy),
+    log,
+    counted: countSpans(series.thread),
+  });
   const { ticketSecret: secret, selfMade } = start;
   const tls = new PortTls({ secret, selfMade, cells: series.thread, log, wallClock: () => Date.now() });
   const thread = new DataThread({
@@ -161,6 +170,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
     port: {
       index: start.index,
       reusePort: start.reusePort,
+      tracing,
       observer,
       trustedPeers: new CidrSet(start.trustedPeers),
       requestIds: start.requestIds ?? true,
@@ -190,7 +200,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);
-      await accessLog.close();
+      await Promise.all([accessLog.close(), tracing.close()]);
       return cut;
     },
   };

@@ -29,6 +29,7 @@ import type {
   UpstreamCall,
   UpstreamCallbacks,
 } from '#proxy/upstream/upstream.ts';
+import type { AttemptSpan } from '#proxy/pipeline/request-trace.ts';
 import type { RequestTest } from './request-matcher.ts';
 import { baseOf, UpstreamResponse } from './upstream-response.ts';
 
@@ -39,6 +40,7 @@ export interface CompiledPool {
   /** By status: 1 = a failure. */
   readonly failureCodes: Uint8Array;
   readonly cache?: PoolCache | undefined;
+  readonly spanName?: string | undefined;
 }
 
 /** One main pool and any number of candidates. */
@@ -83,6 +85,9 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
   private startedAt: number;
   private readonly turn: Deferred;
   private call: UpstreamCall | null = null;
+  /** Only if the request is traced: the headers that are sent, and the span of the current attempt. */
+  private headers: HeaderList | null = null;
+  private span: AttemptSpan | undefined = undefined;
 
   constructor(ctx: RequestContext, pool: CompiledPool, scope: FilterScope) {
     this.ctx = ctx;
@@ -95,6 +100,7 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
   begin(request: PipelineRequest): HandleResult {
     // A later node, or another attempt, may send it again.
     this.ctx.keepBody(request);
+    if (this.ctx.trace !== null) this.passTraceOn(request.headers);
     const { cache, upstream } = this.pool;
     // The outcome, and with it the end of this node, may come before send() returns.
     this.call =
@@ -134,6 +140,7 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
   repeated({ endpoint, status, error, wait }: FailedAttempt): void {
     this.note(status, error, endpoint);
     this.startedAt = this.scope.now() + wait;
+    if (this.headers !== null) this.passTraceOn(this.headers);
   }
 
   error(cause: ProxyError): void {
@@ -161,17 +168,28 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
     return failCall(this.ctx, cause);
   }
 
+  private passTraceOn(headers: HeaderList): void {
+    const { trace } = this.ctx;
+    const spanId = trace?.passOn(headers) ?? '';
+    if (trace?.mayBeKept !== true) return;
+    this.headers = headers;
+    this.span = { spanId, spanName: this.pool.spanName ?? '' };
+  }
+
   private note(status: number, error: ProxyError | null, endpoint = this.call?.endpoint ?? ''): void {
     const { upstream } = this.pool;
-    this.ctx.noteUpstream({
-      upstream: upstream.name,
-      title: upstream.title,
-      endpoint,
-      status,
-      // A client may leave during a back-off.
-      durationMs: Math.max(0, this.scope.now() - this.startedAt),
-      error: error === null ? null : error.code,
-    });
+    this.ctx.noteUpstream(
+      {
+        upstream: upstream.name,
+        title: upstream.title,
+        endpoint,
+        status,
+        // A client may leave during a back-off.
+        durationMs: Math.max(0, this.scope.now() - this.startedAt),
+        error: error === null ? null : error.code,
+      },
+      this.span,
+    );
   }
 }
 

@@ -150,7 +150,9 @@ export const poolSchema = z
     tlsVerify: flag(
       'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.',
     ).optional(),
-    spanName: text('Name of the trace span.').meta({ inactive: true }).optional(),
+    spanName: text(
+      'Name of the spans of attempts at this pool. Default: the method and the name of the pool.',
+    ).optional(),
     proxyProtocol: z
       .enum(['v1', 'v2'])
       .meta({

@@ -78,4 +78,12 @@ const neverSigned = [
   'upgrade',
   'user-agent',
   'via',
+  // Each attempt at a server has a span of its own.
+  'b3',
+  'traceparent',
+  'x-b3-flags',
+  'x-b3-parentspanid',
+  'x-b3-sampled',
+  'x-b3-spanid',
+  'x-b3-traceid',
 ];

@@ -27,9 +27,11 @@ type Signal = keyof typeof paths;
 /** It connects with the first batch. Idle connections do not keep the process alive. */
 export function collectorClient(collector: Collector, signal: Signal, outbound: Outbound): CollectorClient {
   const allowed = collector.outside === true ? outbound.within([]) : outbound;
-  return collector.protocol === 'grpc'
-    ? grpcClient(collector, paths[signal].grpc, allowed)
-    : httpClient(collector, collector.protocol === 'zipkin' ? '/api/v2/spans' : paths[signal].http, allowed);
+  const { protocol } = collector;
+  if (protocol === 'grpc') return grpcClient(collector, paths[signal].grpc, allowed);
+  const usualPath = protocol === 'zipkin' ? '/api/v2/spans' : paths[signal].http;
+  const type = protocol === 'http/protobuf' ? 'application/x-protobuf' : 'application/json';
+  return postingClient(collector, { usualPath, type }, allowed);
 }
 
 const compress = promisify(gzip);
@@ -37,7 +39,12 @@ const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 /** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS. */
 const retryableCodes: ReadonlySet<number> = new Set([1, 4, 10, 11, 14, 15]);
 
-function httpClient(collector: Collector, usualPath: string, outbound: Outbound): CollectorClient {
+/** `usualPath` is for a URL without one. */
+export function postingClient(
+  collector: Omit<Collector, 'protocol'>,
+  { usualPath, type }: { readonly usualPath: string; readonly type: string },
+  outbound: Outbound,
+): CollectorClient {
   const url = new URL(collector.url);
   if (url.pathname === '/') url.pathname = usualPath;
   const isSecure = url.protocol === 'https:';
@@ -46,7 +53,7 @@ function httpClient(collector: Collector, usualPath: string, outbound: Outbound)
   const headers = {
     'user-agent': 'easegress',
     ...collector.headers,
-    'content-type': collector.protocol === 'http/protobuf' ? 'application/x-protobuf' : 'application/json',
+    'content-type': type,
     ...(collector.gzip ? { 'content-encoding': 'gzip' } : {}),
   };
   return {

@@ -50,7 +50,12 @@ export class ExportQueue<T> {
 
   /** Lets a caller skip the work for an item that would be dropped. The caller then counts it. */
   get isFull(): boolean {
-    return this.items.length >= this.parts.limits.maxQueueSize || this.closing.signal.aborted;
+    return this.room <= 0;
+  }
+
+  /** How many more items it takes now. */
+  get room(): number {
+    return this.closing.signal.aborted ? 0 : this.parts.limits.maxQueueSize - this.items.length;
   }
 
   /** Nothing is queued or under way. */

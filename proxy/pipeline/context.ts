@@ -17,6 +17,8 @@ import { misuse } from './misuse.ts';
 import { shareBody } from './shared-body.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
 import { readTraceContext, type TraceContext } from './trace-context.ts';
+import { processNow } from './clock.ts';
+import type { AttemptSpan, RequestTrace } from './request-trace.ts';
 
 export const defaultNamespace = 'DEFAULT';
 
@@ -55,6 +57,8 @@ export class Context implements RequestContext {
   maxBodySize = -1;
   /** Set by the request path. */
   arrival: Arrival | null = null;
+  /** Set by the request path. */
+  trace: RequestTrace | null = null;
   namespace: string = defaultNamespace;
   aborted: ProxyError | null = null;
   /** Why the response did not come from the upstream; the last fail() wins. */
@@ -159,7 +163,16 @@ export class Context implements RequestContext {
       this.tags.push(text.length > maxTagLength ? `${text.slice(0, maxTagLength)}...` : text);
   }
 
-  noteUpstream(note: UpstreamNote): void {
+  noteUpstream(note: UpstreamNote, span?: AttemptSpan): void {
+    this.keepNote(note);
+    if (this.trace?.mayBeKept !== true) return;
+    const { steps } = this;
+    const { method = '', target = '' } = this.request ?? {};
+    const { spanId = '', spanName = '' } = span ?? {};
+    this.trace.attempted({ note, spanId, spanName, method, target, endedAt: processNow(), steps, step: steps.length });
+  }
+
+  private keepNote(note: UpstreamNote): void {
     this.upstreamNotes ??= [];
     if (this.upstreamNotes.length < maxTags) this.upstreamNotes.push(note);
   }
@@ -224,6 +237,7 @@ export class Context implements RequestContext {
     const branch = new Context(null, { peer, startedAt, inform() {} }, this.realIp);
     branch.requestId = this.requestId;
     branch.arrival = this.arrival;
+    branch.trace = this.trace;
     branch.dataFields = this.data;
     branch.doneHooks = this.doneHooks ??= [];
     const { requests, responses } = this;
@@ -250,7 +264,7 @@ export class Context implements RequestContext {
       branch.putResponse(namespace, null);
     }
     for (const tag of branch.tags ?? []) this.addTag(tag);
-    for (const note of branch.upstreamNotes ?? []) this.noteUpstream(note);
+    for (const note of branch.upstreamNotes ?? []) this.keepNote(note);
     for (const hook of branch.hooks ?? []) this.onResponse(hook);
     for (const body of branch.keptBodies ?? []) (this.keptBodies ??= []).push(body);
     branch.keptBodies = null;

@@ -18,6 +18,7 @@ import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
 import type { DataThread } from './data-thread.ts';
 import type { TraceContext } from './trace-context.ts';
+import type { AttemptSpan, RequestTrace } from './request-trace.ts';
 
 /** A request inside the pipeline: the head may be changed by filters, the body has one owner. */
 export interface PipelineRequest extends RequestHead {
@@ -97,12 +98,14 @@ export interface RequestContext {
   readonly startedAt: number;
   /** The trace that the client's request belongs to, as its headers say now; null without one. */
   readonly traceContext: TraceContext | null;
+  /** Null unless the gateway traces the request. */
+  readonly trace: RequestTrace | null;
   /** Null while the client is connected. */
   readonly aborted: ProxyError | null;
   /** Text for the access log's tags. */
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
-  noteUpstream(note: UpstreamNote): void;
+  noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
   /** Records why the response is not the upstream's; the access log names its layer. Null clears it. */
   fail(error: ProxyError | null): void;
   /**

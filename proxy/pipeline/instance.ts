@@ -13,7 +13,7 @@ import { DeferredNode } from './deferred-node.ts';
 import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { misuse } from './misuse.ts';
-import type { TraceStep } from './trace.ts';
+import type { PipelineTrace, TraceStep } from './trace.ts';
 
 /** Index that stands for the end of the flow by END. */
 export const endOfFlow = -1;
@@ -69,8 +69,10 @@ export class PipelineInstance implements RunningFlow {
     ctx.enterFlow(this);
     ctx.flowDone = done;
     ctx.steps = [];
-    ctx.traces.push({ pipeline: this.title, unit: this.name, steps: ctx.steps });
+    const trace: PipelineTrace = { pipeline: this.title, unit: this.name, steps: ctx.steps };
+    ctx.traces.push(trace);
     ctx.nodeStartedAt = this.now();
+    if (ctx.trace?.mayBeKept === true) trace.startedAt = ctx.nodeStartedAt;
     this.walk(ctx, 0);
   }
 

@@ -18,6 +18,11 @@ const traceparent = /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9
 
 /** Null without a valid `traceparent`, of which there must be one. */
 export function readTraceContext(headers: HeaderList): TraceContext | null {
+  const parent = readTraceparent(headers);
+  return parent === null ? null : { ...parent, state: headers.getAll('tracestate').join(',') };
+}
+
+export function readTraceparent(headers: HeaderList): Omit<TraceContext, 'state'> | null {
   const first = headers.indexOf('traceparent');
   if (first === -1 || headers.indexOf('traceparent', first + 1) !== -1) return null;
   const parts = traceparent.exec(headers.values[first] as string);
@@ -25,5 +30,5 @@ export function readTraceContext(headers: HeaderList): TraceContext | null {
   const [, version, traceId = '', parentId = '', flags = '', more] = parts;
   if (version === '00' && more !== undefined) return null;
   const sampled = (Number.parseInt(flags, 16) & 1) === 1;
-  return { traceId, parentId, sampled, state: headers.getAll('tracestate').join(',') };
+  return { traceId, parentId, sampled };
 }

@@ -14,4 +14,6 @@ export interface PipelineTrace {
   /** Name of its unit. */
   readonly unit: string;
   readonly steps: TraceStep[];
+  /** On the clock of pipelines. Only set if the request's spans may be exported. */
+  startedAt?: number;
 }

@@ -52,6 +52,8 @@ export const threadCell = {
   logRecordsDropped: 27,
   figureBytes: 36,
   figuresDropped: 37,
+  spans: 30,
+  spansDropped: 31,
 } as const;
 
 /** Why the gateway ended a tunnel. */

@@ -6,6 +6,7 @@ import type { CidrSet } from '#proxy/primitives/ip.ts';
 import type { RequestObserver } from '#proxy/records/record.ts';
 import type { HostTable } from '#proxy/router/host-table.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import type { Tracing } from '#proxy/tracing/tracing.ts';
 import type { Tunnels } from './tunnels.ts';
 
 /** Reason for shedding load: memory of the thread, concurrent requests of the port, or memory share of the address. */
@@ -22,6 +23,7 @@ export interface ListenerRuntime {
   /** Finds the certificate for a host. Absent if the listener has no TLS. */
   readonly certificateOf?: (host: string) => string | null;
   readonly observer: RequestObserver;
+  readonly tracing?: Pick<Tracing, 'begin' | 'end'> | undefined;
   readonly onShed?: (what: ShedRequest) => void;
   readonly port: PortState;
   /** Whether requests get IDs for the access log and for upstream servers. */

@@ -20,6 +20,7 @@ import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { GrpcDeadline } from './grpc-deadline.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
+import type { TracedRequest } from '#proxy/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
@@ -59,6 +60,8 @@ export class RequestRun {
   private stage: 'before' | 'main' | 'after' = 'before';
   private ctx: Context | null = null;
   private arrival: Arrival | null = null;
+  /** Undefined until the route is known. */
+  private trace: TracedRequest | null | undefined = undefined;
   private answered = false;
   private over = false;
   /** The protocol that the request asks to upgrade to. */
@@ -98,6 +101,7 @@ export class RequestRun {
     this.ownerLog = owner?.content.accessLog;
     this.pathLog = path?.accessLog;
     const { exchange, listener } = this;
+    this.trace ??= listener.tracing?.begin(exchange.head.headers, match) ?? null;
     if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, listener.hosts, this.realIp);
   }
 
@@ -165,6 +169,7 @@ export class RequestRun {
     this.ctx.pathPrefix = this.pathPrefix;
     this.ctx.maxBodySize = limit;
     this.ctx.arrival = this.arrival;
+    this.ctx.trace = this.trace ?? null;
     if (this.before === null) this.runStage('main', this.main);
     else this.runStage('before', this.before);
   }
@@ -305,7 +310,11 @@ export class RequestRun {
     this.ctx?.runDoneHooks();
     if (this.tunnel !== null) listener.tunnels?.remove(this.tunnel);
     this.letGo();
-    listener.observer.done(this.record(outcome));
+    const record = this.record(outcome);
+    // A request that was refused before it had a route has no trace yet.
+    if (this.trace === undefined) this.trace = listener.tracing?.begin(record.requestHeaders, null) ?? null;
+    if (this.trace !== null) listener.tracing?.end(this.trace, record);
+    listener.observer.done(record);
   }
 
   private record(outcome: Outcome): RequestRecord {

@@ -10,7 +10,7 @@ import type { PipelineSlot } from './pipeline-slot.ts';
 /** The part of the owner that is needed after routing. */
 interface MatchedOwner {
   readonly name: string;
-  readonly content: Pick<OwnerContent, 'semantics' | 'accessLogFormat' | 'accessLog'>;
+  readonly content: Pick<OwnerContent, 'semantics' | 'accessLogFormat' | 'accessLog' | 'tracing'>;
 }
 
 export class RouteMatch<T = unknown> {

@@ -42,6 +42,7 @@ export interface CompiledPath<T = unknown> {
   /** Same for paths that set the same headers. */
   readonly settersKey: string;
   readonly accessLog: PathContent['accessLog'];
+  readonly tracing: PathContent['tracing'];
 }
 
 /** A path under the RadixTree semantics. */
@@ -166,6 +167,7 @@ function compilePath<T>(
     slot: content.pipeline === null ? null : slot(content.pipeline),
     redirect: content.redirect ?? null,
     clientMaxBodySize: content.clientMaxBodySize,
+    tracing: content.tracing,
     settersKey: Object.keys(content.setHeaders).length === 0 ? '' : JSON.stringify(content.setHeaders),
     setters: compileHeaderSetters(content.setHeaders),
     accessLog: content.accessLog,

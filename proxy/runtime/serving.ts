@@ -32,6 +32,7 @@ import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
 import { keepHeapsSmall, keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
 import { ThreadGroup } from '#proxy/threads/threads.ts';
+import type { ProxyTracing } from '#proxy/contract/tracing.ts';
 
 export interface ServingSettings extends AccessLogStart {
   /** 0 = the main thread serves. */
@@ -41,6 +42,7 @@ export interface ServingSettings extends AccessLogStart {
   readonly trustedPeers: readonly string[];
   /** Default: true. */
   readonly requestIds?: boolean;
+  readonly tracing?: ProxyTracing;
   readonly proxyProtocolFrom?: readonly string[];
   readonly maxConnectionsPerAddress?: number;
   readonly upstreamIdle?: number;

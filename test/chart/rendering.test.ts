@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { at, helm, chartFolder, render, renderText, type Values } from '#test/support/chart.ts';
+import { proxyTracingOf } from '#proxy/tracing-settings.ts';
 import { combinations } from './combinations.ts';
 
 describe('a rendering with the defaults', () => {
@@ -28,6 +29,28 @@ describe('a rendering with the defaults', () => {
   it('works without values that are newer than a release, as after `helm upgrade --reuse-values`', async () => {
     const newer = { test: null, operator: { flowSchema: null } };
     expect(await renderText(newer, { tests: true })).toContain('name: "easegress-test"');
+  });
+
+  it('gives proxies the settings for tracing, and none without a collector', async () => {
+    const containerOf = async (tracing: Values | null) =>
+      (await render({ proxy: { tracing } })).workload('proxy').container;
+    expect(JSON.stringify(await containerOf(null))).not.toContain('tracing');
+    const tracing = {
+      endpoint: 'http://a:4318',
+      sampleRate: 0,
+      trustIncoming: false,
+      attributes: { a: 'b,%2C' },
+      headersSecret: 'keys',
+    };
+    const container = await containerOf(tracing);
+    const flags = (container['args'] as string[]).filter((flag) => flag.startsWith('--tracing-'));
+    expect(proxyTracingOf(readProxySettings(flags, {}), 'p')).toMatchObject({
+      collectors: [{ url: 'http://a:4318/' }],
+      sampleRate: 0,
+      trustIncoming: false,
+      attributes: tracing.attributes,
+    });
+    expect(container['env']).toContainEqual(expect.objectContaining({ name: 'EASEGRESS_TRACING_HEADERS' }));
   });
 
   it('passes helm lint', async () => {

@@ -60,6 +60,10 @@ env:
   {{- if and (eq .component "proxy") (not (dig "limits" "memory" "" ($own.resources | default dict))) }}
   - { name: MEMORY_REQUEST, valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: '0' } } }
   {{- end }}
+  {{- with ($own.tracing | default dict).headersSecret }}
+  # Optional, so that a missing Secret does not keep proxies from starting.
+  - { name: EASEGRESS_TRACING_HEADERS, valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: headers, optional: true } } }
+  {{- end }}
   {{- with $own.extraEnv }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

@@ -26,7 +26,7 @@ export interface ChartValues {
 }
 
 /** The values under construction. `port` and `limits` apply to both ports. */
-type Draft = Readonly<Record<'proxy' | 'port' | 'limits' | 'tls', Fields>> & { readonly data: Annotations };
+type Draft = Readonly<Record<'proxy' | 'port' | 'limits' | 'tls' | 'tracing', Fields>> & { readonly data: Annotations };
 type Reader = (value: string, draft: Draft) => KeyFacts;
 
 /** `nginxClass`: further values under that key. */
@@ -35,7 +35,7 @@ export function chartValues(data: Annotations, nginxClass: Fields = {}): ChartVa
   const config = Object.fromEntries(Object.entries(data).filter(([name]) => configOptions.has(name)));
   const snippets = parseFlag(data['allow-snippet-annotations']?.trim() ?? '') === true;
   const faults = configVerdicts(config, snippets);
-  const draft: Draft = { data, proxy: {}, port: {}, limits: {}, tls: {} };
+  const draft: Draft = { data, proxy: {}, port: {}, limits: {}, tls: {}, tracing: {} };
   const factsOf = (name: string, value: string): KeyFacts => {
     const own = faults.filter(({ key }) => key === name);
     const fault = own.find(({ closes }) => closes) ?? own[0];
@@ -71,7 +71,8 @@ function carried(name: string, value: string): KeyFacts {
   return works(`\`nginxClass.config\`${configMapOptions.includes(name) ? keep : ''}`);
 }
 
-function proxyValues({ proxy, port, limits, tls }: Draft): Fields {
+function proxyValues({ proxy: own, port, limits, tls, tracing }: Draft): Fields {
+  const proxy = { ...own, ...filled({ tracing }) };
   if (Object.keys({ ...port, ...limits, ...tls }).length === 0) return proxy;
   const ports = [
     { name: 'http', port: 80, ...port, ...filled({ limits }) },
@@ -85,7 +86,13 @@ function filled(parts: Readonly<Record<string, Fields>>): Fields {
 }
 
 const protects = { protects: true } as const;
-const places = { proxy: 'proxy', port: 'proxy.ports[]', limits: 'proxy.ports[].limits', tls: 'proxy.ports[].tls' };
+const places = {
+  proxy: 'proxy',
+  port: 'proxy.ports[]',
+  limits: 'proxy.ports[].limits',
+  tls: 'proxy.ports[].tls',
+  tracing: 'proxy.tracing',
+};
 
 function set(draft: Draft, part: keyof typeof places, field: string, value: unknown): KeyFacts {
   draft[part][field] = value;
@@ -148,6 +155,25 @@ function namesOf(field: string, unknownOf: (names: readonly string[]) => readonl
   };
 }
 
+/** As in ingress-nginx, only Ingresses with `enable-opentelemetry`, or all with that option, are traced. */
+function readCollector(host: string, draft: Draft): KeyFacts {
+  const option = (name: string, usual: string): string => draft.data[name]?.trim() || usual;
+  const address = `${host}:${option('otlp-collector-port', '4317')}`;
+  if (!/^[\w.-]+:\d+$/.test(address)) return unsupported(`${quoted(address)} is no host name with a port`);
+  const sampler = option('otel-sampler', 'AlwaysOn');
+  const ratio = Math.min(1, Math.max(0, Number(option('otel-sampler-ratio', '0.01')) || 0));
+  Object.assign(draft.tracing, {
+    protocol: 'grpc',
+    routes: 'selected',
+    serviceName: option('otel-service-name', 'nginx'),
+    sampleRate: sampler === 'TraceIdRatioBased' ? ratio : Number(sampler !== 'AlwaysOff'),
+  });
+  return set(draft, 'tracing', 'endpoint', `http://${address}`);
+}
+
+const ofCollector: Reader = (_value, { data }) =>
+  data['otlp-collector-host']?.trim() ? works('`proxy.tracing`') : meaningless('there is no `otlp-collector-host`');
+
 const logLevels = new Map([
   ['debug', 'debug'],
   ['info', 'info'],
@@ -173,6 +199,15 @@ const readers: ReadonlyMap<string, Reader> = new Map(
     'client-header-timeout': inSeconds((seconds, draft) => set(draft, 'limits', 'headerTimeout', `${seconds || 1}s`)),
     'client-body-timeout': inSeconds((seconds, draft) => set(draft, 'limits', 'bodyTimeout', `${seconds || 1}s`)),
     'worker-shutdown-timeout': inSeconds((seconds, draft) => set(draft, 'proxy', 'deadlineSeconds', seconds)),
+    'otlp-collector-host': readCollector,
+    'otlp-collector-port': ofCollector,
+    'otel-service-name': ofCollector,
+    'otel-sampler': ofCollector,
+    'otel-sampler-ratio': ofCollector,
+    'otel-sampler-parent-based': (value) =>
+      parseFlag(value) === true
+        ? works('needs no value')
+        : differs('the sampling decision of a trusted trace is followed'),
     'disable-access-log': noAccessLog,
     'disable-http-access-log': noAccessLog,
     'error-log-level': (value, draft) => set(draft, 'proxy', 'logLevel', logLevels.get(value) ?? 'error'),

@@ -5,6 +5,7 @@ import { nginxIngress } from '#test/support/nginx-world.ts';
 import { runCommand } from '#test/support/run-command.ts';
 import { validate } from '../validate.ts';
 import { migrateCommand } from './migrate.ts';
+import { chartValues } from './chart-values.ts';
 
 const migrate = (stdin: string, ...flags: string[]) =>
   runCommand(migrateCommand, ['nginx', ...flags, '-f', '-'], stdin);
@@ -21,7 +22,7 @@ describe('easegress migrate nginx', () => {
     plain,
     nginxIngress('basic', { 'auth-type': 'basic', 'auth-secret': 'users' }, { spec: { ingressClassName: null } }),
     nginxIngress('retries', { 'proxy-next-upstream-timeout': '5' }),
-    nginxIngress('traced', { 'enable-opentelemetry': 'true' }),
+    nginxIngress('script', { 'fastcgi-index': 'index.php' }),
     nginxIngress('firewall', { 'enable-modsecurity': 'true' }),
     nginxIngress('snippet', { 'configuration-snippet': 'deny all;' }),
     nginxIngress('inner', {}, { spec: { ingressClassName: 'inner' } }),
@@ -38,7 +39,7 @@ describe('easegress migrate nginx', () => {
       'Work differently (1)',
       '  default/retries',
       'Would be served without some annotations (1)',
-      '  default/traced',
+      '  default/script',
       'Would answer 503 on some or all paths (2)',
       '  default/firewall',
       '  default/snippet (with snippets on: works)',
@@ -141,5 +142,17 @@ describe('easegress validate with --nginx-class', () => {
   it('refuses options that would have no effect', async () => {
     const flags = ['-f', '-', '--nginx-config={"hsts":false,"block-cidr":"10.0.0.0/8"}'];
     await expect(runCommand(validate, flags)).rejects.toThrow(', not block-cidr;');
+  });
+});
+
+it('turns the options for OpenTelemetry into values', () => {
+  const stated = {
+    'enable-opentelemetry': 'true',
+    'otlp-collector-host': 'otel.ops',
+    'otel-sampler': 'TraceIdRatioBased',
+  };
+  expect(chartValues(stated).values).toMatchObject({
+    nginxClass: { config: { 'enable-opentelemetry': 'true' } },
+    proxy: { tracing: { endpoint: 'http://otel.ops:4317', protocol: 'grpc', routes: 'selected', sampleRate: 0.01 } },
   });
 });

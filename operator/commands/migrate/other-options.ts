@@ -52,7 +52,7 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   ],
   [
     /^(enable-open(telemetry|tracing)$|(opentelemetry|opentracing|otel|otlp|jaeger|zipkin|datadog)-)/,
-    unsupported('the gateway creates no spans; it passes trace headers on'),
+    unsupported('set the collector and its options in `proxy.tracing`; see docs/tracing.md'),
     false,
   ],
   [/geoip/, unsupported('there are no GeoIP variables; let a CDN or the backend look up addresses'), false],

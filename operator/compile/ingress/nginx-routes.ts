@@ -69,6 +69,7 @@ export class NginxRoutes {
       ...openPath,
       pipeline: closed ? null : this.pipelines.nameOf({ ...wanted, route, www, host, mayBePlain }),
       clientMaxBodySize: route.maxBodySize,
+      ...(route.tracing === undefined ? {} : { tracing: route.tracing }),
     });
     const { rewriteTarget } = spec.settings;
     const contents = paths.flatMap(({ rule, path, key }): PathContent[] => {

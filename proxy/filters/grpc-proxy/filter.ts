@@ -31,6 +31,7 @@ export const grpcProxy = defineFilter({
         const common = {
           takes: filter === undefined ? null : compileRequestMatcher(asMatcher(filter), scope),
           failureCodes: failuresOf([]),
+          spanName: pool.spanName,
         };
         if (!forwards(pool)) return { ...common, upstream: scope.upstream(`pools[${index}]`), destination: null };
         const connectTimeout = durationMs(pool.connectTimeout ?? spec.connectTimeout ?? '0s');

@@ -23,10 +23,11 @@ export const proxy = defineFilter({
   schema: proxySchema,
   create(spec, scope) {
     const pools = spec.pools.map(
-      ({ filter, failureCodes, memoryCache, compression = spec.compression }, index): ProxyPool => ({
+      ({ filter, failureCodes, spanName, memoryCache, compression = spec.compression }, index): ProxyPool => ({
         upstream: scope.upstream(`pools[${index}]`),
         takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
         failureCodes: failuresOf(failureCodes),
+        spanName,
         cache:
           memoryCache &&
           new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope, compression !== undefined),

@@ -52,7 +52,6 @@ describe('the fields of Proxy', () => {
       'pools[].serviceRegistry',
       'pools[].serviceName',
       'pools[].serverTags',
-      'pools[].spanName',
     ]);
     expect(proxySchema.inactive.filter((field) => field.protects)).toEqual([]);
   });

@@ -513,7 +513,7 @@ spec:
                       spanName:
                         type: string
                         maxLength: 1024
-                        description: Name of the trace span.
+                        description: 'Name of the spans of attempts at this pool. Default: the method and the name of the pool.'
                       protocol:
                         type: string
                         description: 'Protocol to the servers. `http2` uses ALPN over TLS, and prior knowledge without TLS. `auto` uses HTTP/2 if a server offers it over TLS, else HTTP/1.1. Default: as the server URL or the `appProtocol` of the Service says, else HTTP/1.1. WebSockets and other upgrades use HTTP/1.1 with `auto` and are refused with `http2`.'
@@ -991,7 +991,7 @@ spec:
                     spanName:
                       type: string
                       maxLength: 1024
-                      description: Name of the trace span.
+                      description: 'Name of the spans of attempts at this pool. Default: the method and the name of the pool.'
                     proxyProtocol:
                       type: string
                       description: Starts every connection with a PROXY protocol header of this version, which carries the client address. Clients then do not share connections.

@@ -274,10 +274,10 @@ spec:
                     serviceName:
                       type: string
                       maxLength: 1024
-                      description: Name of the service in traces.
+                      description: 'Name of the service in traces. Default: the setting of the proxy, `easegress`.'
                     attributes:
                       type: object
-                      description: Attributes to add to every span.
+                      description: Attributes of the service, which are exported with every span.
                       maxProperties: 64
                       additionalProperties:
                         type: string
@@ -308,25 +308,25 @@ spec:
                           maximum: 1000000
                         eventCountLimit:
                           type: integer
-                          description: Maximum events per span.
+                          description: 'Has no effect: spans have no events.'
                           format: int32
                           minimum: -1
                           maximum: 1000000
                         linkCountLimit:
                           type: integer
-                          description: Maximum links per span.
+                          description: 'Has no effect: spans have no links.'
                           format: int32
                           minimum: -1
                           maximum: 1000000
                         attributePerEventCountLimit:
                           type: integer
-                          description: Maximum attributes per event.
+                          description: 'Has no effect: spans have no events.'
                           format: int32
                           minimum: -1
                           maximum: 1000000
                         attributePerLinkCountLimit:
                           type: integer
-                          description: Maximum attributes per link.
+                          description: 'Has no effect: spans have no links.'
                           format: int32
                           minimum: -1
                           maximum: 1000000
@@ -336,35 +336,45 @@ spec:
                       type: number
                       minimum: 0
                       maximum: 1
-                      description: Fraction of requests to trace.
+                      description: 'Fraction of new traces to export. Default: 1 with an exporter, else the setting of the proxy.'
+                    keepSlowerThan:
+                      type: string
+                      maxLength: 64
+                      description: Also exports requests that take this long, if they were not sampled. 0 disables it.
+                    keepFailed:
+                      type: boolean
+                      description: Also exports failed requests that were not sampled.
+                    trustIncoming:
+                      type: boolean
+                      description: 'Continues the traces of clients and follows their sampling decision. Default: the setting of the proxy, true.'
                     batchLimits:
                       type: object
                       properties:
                         maxQueueSize:
                           type: integer
-                          description: Maximum number of queued spans.
+                          description: Maximum number of queued spans per data thread. Values above 16,384 count as that.
                           format: int32
                           minimum: 0
                           maximum: 1000000
                         batchTimeout:
                           type: integer
-                          description: Interval between exports in milliseconds.
+                          description: Milliseconds that a span waits for others before it is exported.
                           format: int32
                           minimum: 0
                           maximum: 3600000
                         exportTimeout:
                           type: integer
-                          description: Timeout of an export in milliseconds.
+                          description: Timeout of an export, with its retries, in milliseconds.
                           format: int32
                           minimum: 0
                           maximum: 3600000
                         maxExportBatchSize:
                           type: integer
-                          description: Maximum spans per export.
+                          description: Maximum spans per export. Values above 2,048 count as that.
                           format: int32
                           minimum: 0
                           maximum: 1000000
-                      description: Limits for exports.
+                      description: Limits for exports to `exporter`.
                       x-kubernetes-preserve-unknown-fields: true
                     exporter:
                       type: object
@@ -381,7 +391,7 @@ spec:
                             endpoint:
                               type: string
                               maxLength: 2048
-                              description: Address.
+                              description: 'URL of the collector, or `host:port` of the agent. Default: the usual port on localhost.'
                             username:
                               type: string
                               maxLength: 1024
@@ -392,7 +402,7 @@ spec:
                               description: Password.
                           required:
                             - mode
-                          description: Export to Jaeger.
+                          description: Export to Jaeger by its Thrift protocols. Jaeger also takes OTLP.
                           x-kubernetes-preserve-unknown-fields: true
                         zipkin:
                           type: object
@@ -400,7 +410,17 @@ spec:
                             endpoint:
                               type: string
                               maxLength: 2048
-                              description: URL.
+                              description: 'URL. Default path: `/api/v2/spans`.'
+                            headers:
+                              type: object
+                              description: Headers to send to the collector.
+                              maxProperties: 16
+                              additionalProperties:
+                                description: Value, such as an API key.
+                                x-kubernetes-preserve-unknown-fields: true
+                            ca:
+                              description: 'Certificate authorities to verify the collector with, as PEM. Default: those of the system.'
+                              x-kubernetes-preserve-unknown-fields: true
                           required:
                             - endpoint
                           description: Export to Zipkin.
@@ -412,39 +432,52 @@ spec:
                               type: string
                               enum:
                                 - http
+                                - http/protobuf
+                                - http/json
                                 - grpc
-                              description: Transport protocol.
+                              description: Transport protocol. `http` is `http/protobuf`.
                             endpoint:
                               type: string
                               maxLength: 2048
-                              description: Address.
+                              description: '`host:port` or a URL. Default path for HTTP: `/v1/traces`.'
                             insecure:
                               type: boolean
-                              description: Disables TLS.
+                              description: Disables TLS for an endpoint without a scheme.
                             compression:
                               type: string
                               maxLength: 32
-                              description: Compression, such as `gzip`.
+                              description: '`gzip` or `none`.'
+                            headers:
+                              type: object
+                              description: Headers to send to the collector.
+                              maxProperties: 16
+                              additionalProperties:
+                                description: Value, such as an API key.
+                                x-kubernetes-preserve-unknown-fields: true
+                            ca:
+                              description: 'Certificate authorities to verify the collector with, as PEM. Default: those of the system.'
+                              x-kubernetes-preserve-unknown-fields: true
                           required:
                             - protocol
                             - endpoint
                           description: Export by the OpenTelemetry protocol (OTLP).
                           x-kubernetes-preserve-unknown-fields: true
-                      description: Where to send spans.
+                      description: 'Where to send spans. Default: the collector of the proxy.'
                       x-kubernetes-preserve-unknown-fields: true
                     headerFormat:
                       type: string
                       enum:
                         - trace-context
                         - b3
-                      description: Format of the headers that carry the trace context.
+                        - b3-multi
+                      description: 'Format of the headers that pass a trace on to servers. Default: the setting of the proxy, `trace-context`.'
                     zipkin:
                       type: object
                       properties:
                         hostport:
                           type: string
                           maxLength: 1024
-                          description: Address of this service.
+                          description: 'Has no effect: spans have the attribute `service.instance.id`.'
                         serverURL:
                           type: string
                           maxLength: 2048
@@ -453,17 +486,17 @@ spec:
                           type: number
                           minimum: 0
                           maximum: 1
-                          description: Fraction of requests to trace.
+                          description: 'Fraction of new traces to export. Default: 1 with an exporter, else the setting of the proxy.'
                         disableReport:
                           type: boolean
                           description: Disables the export.
                         sameSpan:
                           type: boolean
-                          description: Client and server share one span.
+                          description: 'Has no effect: the gateway always starts a span of its own.'
                         id128Bit:
                           type: boolean
-                          description: Uses 128-bit trace IDs.
-                      description: Older form of `exporter.zipkin`.
+                          description: 'Has no effect: new trace IDs always have 128 bits.'
+                      description: Older form of `exporter.zipkin`, with `b3` as the default format.
                       x-kubernetes-preserve-unknown-fields: true
                   description: Distributed tracing.
                   x-kubernetes-preserve-unknown-fields: true
@@ -1406,7 +1439,7 @@ spec:
                                 spanName:
                                   type: string
                                   maxLength: 1024
-                                  description: Name of the trace span.
+                                  description: 'Name of the spans of attempts at this pool. Default: the method and the name of the pool.'
                                 proxyProtocol:
                                   type: string
                                   enum:

@@ -123,6 +123,9 @@ spec:
             {{- if (.Values.metrics).easegressNames }}
             - --easegress-metrics=true
             {{- end }}
+            {{- with include "easegress.tracing.args" $proxy.tracing | trim }}
+            {{- . | nindent 12 }}
+            {{- end }}
             - --log-level={{ $proxy.logLevel }}
             - --log-format={{ $proxy.logFormat }}
             {{- range $proxy.extraArgs }}

@@ -10,4 +10,4 @@ kind: Pipeline
 metadata: {name: api}
 spec:
   filters:
-    - {name: proxy, kind: Proxy, maxRedirection: 3, pools: [{servers: [{url: 'http://a.test'}], spanName: a}]}
+    - {name: proxy, kind: Proxy, maxRedirection: 3, pools: [{servers: [{url: 'http://a.test'}], serverTags: [a]}]}

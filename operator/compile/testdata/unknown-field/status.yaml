@@ -7,4 +7,4 @@ HTTPServer/default/web:
 Pipeline/default/api:
   conditions: Accepted, ResolvedRefs, Programmed
   findings:
-    - 'warning NotYetActive spec.filters[0].pools[0].spanName: `spanName` is not supported yet and has no effect'
+    - 'warning NotYetActive spec.filters[0].pools[0].serverTags: `serverTags` is not supported yet and has no effect'

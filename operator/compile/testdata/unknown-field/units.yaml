@@ -9,7 +9,7 @@ pipeline/default/api:
   flow:
     - {filter: proxy}
   filters:
-    - {name: proxy, kind: Proxy, upstreams: {'pools[0]': 'upstream/default/api/proxy/pools[0]'}, pools: [{spanName: a}], maxRedirection: 3}
+    - {name: proxy, kind: Proxy, upstreams: {'pools[0]': 'upstream/default/api/proxy/pools[0]'}, pools: [{serverTags: [a]}], maxRedirection: 3}
 rule/HTTPServer/default/web/0:
   from: HTTPServer/default/web
   paths:

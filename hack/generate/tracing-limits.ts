@@ -1,0 +1,17 @@
+// The rows of docs/limits.md about tracing.
+
+import { largestBatchLimits, usualBatchLimits } from '#proxy/contract/tracing.ts';
+import { maxWaitingSpans } from '#proxy/tracing/span-exports.ts';
+import { maxAttemptSpans } from '#proxy/tracing/traced-request.ts';
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+export const tracingRows = [
+  [
+    'spans that wait for a collector, per data thread',
+    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all collectors of HTTPServers together`,
+    `\`tracing.batchLimits.maxQueueSize\`, up to ${count(largestBatchLimits.maxQueueSize)}`,
+    'the spans of further requests are dropped; `easegress_spans_dropped_total`',
+  ],
+  ['spans of attempts in one request', count(maxAttemptSpans), 'none', 'later attempts have no span'],
+] as const;

@@ -1,0 +1,101 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, it, vi } from 'vitest';
+import type { Collector } from '#proxy/contract/collector.ts';
+import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
+import { serveLocally } from '#test/support/spans.ts';
+import { collectorClient } from './collector-client.ts';
+import { type BatchLimits, ExportQueue } from './export-queue.ts';
+
+function queueTo(
+  collector: Pick<Collector, 'url'> & Partial<Collector>,
+  limits: Partial<BatchLimits> = {},
+  policy: ConnectPolicy = allowAll,
+) {
+  const seen = { sent: 0, dropped: 0, troubles: [] as (string | null)[] };
+  const queue = new ExportQueue<string>({
+    client: collectorClient(
+      { protocol: 'http/json', headers: {}, gzip: false, ...collector },
+      'traces',
+      new Outbound(policy),
+    ),
+    limits: { maxQueueSize: 4, maxExportBatchSize: 2, batchTimeout: 1, exportTimeout: 20_000, ...limits },
+    encode: (batch) => Buffer.from(batch.join('')),
+    counted(sent, dropped) {
+      seen.sent += sent;
+      seen.dropped += dropped;
+    },
+    troubled: (error) => seen.troubles.push(error?.message ?? null),
+  });
+  const send = async (items: string): Promise<void> => {
+    for (const item of items) queue.add(item);
+    await vi.waitUntil(() => queue.isIdle, { timeout: 10_000, interval: 5 });
+  };
+  return { queue, seen, send };
+}
+
+it('repeats a batch after 503, drops one after 400, and reports each change once', async () => {
+  const statuses = [503, 200, 400, 400, 200];
+  const bodies: string[] = [];
+  using server = await serveLocally((request, response) => {
+    void text(request).then((body) => {
+      bodies.push(`${request.url} ${body}`);
+      response.writeHead(statuses.shift() ?? 500).end('private');
+    });
+  });
+  const { seen, send } = queueTo({ url: `http://127.0.0.1:${server.port}` });
+  for (const items of ['ab', 'cdef', 'g']) await send(items);
+  expect(bodies).toEqual(['ab', 'ab', 'cd', 'ef', 'g'].map((body) => `/v1/traces ${body}`));
+  expect(seen).toEqual({ sent: 3, dropped: 4, troubles: ['the collector responded with status 400', null] });
+});
+
+it('stays bounded while the collector is silent, and closes in time', async () => {
+  using server = await serveLocally(() => {});
+  const { queue, seen } = queueTo({ url: `http://127.0.0.1:${server.port}` });
+  for (let i = 0; i < 100; i++) queue.add('a');
+  expect(seen.dropped).toBe(94);
+  await queue.close(20);
+  expect(seen).toEqual({ sent: 0, dropped: 100, troubles: ['the collector did not respond'] });
+});
+
+it.each([
+  ['http/json', '127.0.0.1'],
+  ['http/json', 'localhost'],
+  ['grpc', '127.0.0.1'],
+  ['grpc', 'localhost'],
+] as const)('applies the connect policy to %s and %s', async (protocol, host) => {
+  using server = await serveLocally((_, response) => response.end());
+  const { queue, seen } = queueTo({ protocol, url: `http://${host}:${server.port}` }, {}, clusterConnectPolicy());
+  queue.add('a');
+  await queue.close(10_000);
+  expect(seen).toEqual({ sent: 0, dropped: 1, troubles: [expect.stringContaining('forbidden address')] });
+});
+
+it('reads the status of gRPC calls, and connects again after the collector has closed', async () => {
+  const codes = [14, 0, 16];
+  const server = createServer().listen(0, '127.0.0.1');
+  server.on('stream', (stream) => {
+    stream.resume().respond({ ':status': 200, 'grpc-status': codes.shift() }, { endStream: true });
+    stream.session?.close();
+  });
+  await once(server, 'listening');
+  const { queue, seen, send } = queueTo({
+    protocol: 'grpc',
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  });
+  await send('a');
+  await send('b');
+  await queue.close(0);
+  server.close();
+  expect(seen).toEqual({ sent: 1, dropped: 1, troubles: ['the collector responded with gRPC status 16'] });
+});
+
+it('gives up on a gRPC call to a port that speaks HTTP/1.1', async () => {
+  using server = await serveLocally((_, response) => response.end());
+  const { seen, send } = queueTo({ protocol: 'grpc', url: `http://127.0.0.1:${server.port}` }, { exportTimeout: 150 });
+  await send('a');
+  expect(seen).toMatchObject({ sent: 0, dropped: 1 });
+});

@@ -1,0 +1,66 @@
+// The tracing settings that hold for an owner: its own, then those of the proxy, then the defaults.
+
+import {
+  type ProxyTracing,
+  type SpanCollector,
+  type TracingContent,
+  usualBatchLimits,
+} from '#proxy/contract/tracing.ts';
+import type { BatchLimits } from '#proxy/otlp/export-queue.ts';
+import { build } from '#proxy/process/build.ts';
+import { formatBits } from './propagation.ts';
+
+export interface Destination {
+  /** Equal for destinations that can share a queue. */
+  readonly key: string;
+  readonly collector: SpanCollector;
+  readonly limits: BatchLimits;
+  /** The proxy's flags name it, not an object. */
+  readonly isOfProxy: boolean;
+}
+
+/** The producer of spans, as collectors see it. */
+export interface Service {
+  readonly name: string;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly spanLimits: TracingContent['spanLimits'];
+}
+
+export interface Policy {
+  readonly service: Service;
+  readonly destinations: readonly Destination[];
+  readonly sampleRate: number;
+  /** One of `formatBits`. */
+  readonly format: number;
+  readonly trustIncoming: boolean;
+  /** Milliseconds; infinite if no request is kept for being slow. */
+  readonly keepSlowerThan: number;
+  readonly keepFailed: boolean;
+}
+
+export function policyOf(own: TracingContent, proxy: ProxyTracing): Policy {
+  const stated = { ...proxy, ...own };
+  const isOfProxy = own.collectors === undefined;
+  const { collectors = [], batchLimits: limits = usualBatchLimits } = isOfProxy ? proxy : own;
+  const { serviceName = 'easegress', keepSlowerThan = 0 } = stated;
+  return {
+    service: {
+      name: serviceName,
+      attributes: {
+        'service.version': build,
+        'service.instance.id': proxy.instance,
+        ...(isOfProxy ? proxy.attributes : {}),
+        ...own.attributes,
+      },
+      spanLimits: own.spanLimits,
+    },
+    destinations: collectors.map((collector) => {
+      return { key: JSON.stringify([collector, limits, isOfProxy]), collector, limits, isOfProxy };
+    }),
+    sampleRate: (isOfProxy ? stated : own).sampleRate ?? 1,
+    format: formatBits[stated.headerFormat ?? 'trace-context'],
+    trustIncoming: stated.trustIncoming ?? true,
+    keepSlowerThan: keepSlowerThan === 0 ? Number.POSITIVE_INFINITY : keepSlowerThan,
+    keepFailed: stated.keepFailed ?? false,
+  };
+}

@@ -1,0 +1,130 @@
+// Reads and writes the headers that carry a trace: W3C Trace Context (https://www.w3.org/TR/trace-context/) and both
+// forms of B3 (https://github.com/openzipkin/b3-propagation). Invalid headers start a new trace and never fail a request.
+
+import type { HeaderFormat } from '#proxy/contract/tracing.ts';
+import { type HeaderList, sameName } from '#proxy/exchange/headers.ts';
+import { readTraceparent } from '#proxy/pipeline/trace-context.ts';
+
+/** Sets of formats are sums of these bits. */
+export const formatBits = { 'trace-context': 1, b3: 2, 'b3-multi': 4 } as const satisfies Record<HeaderFormat, number>;
+const { 'trace-context': w3c, b3: single, 'b3-multi': multi } = formatBits;
+
+export interface Incoming {
+  /** 32 digits. B3 allows a decision without IDs: both are then ``. */
+  readonly traceId: string;
+  readonly parentId: string;
+  /** Null leaves the decision to the receiver. */
+  readonly sampled: boolean | null;
+  /** B3's flag that asks all services to keep the trace. */
+  readonly debug?: boolean;
+}
+
+export interface Outgoing {
+  readonly traceId: string;
+  readonly isSampled: boolean;
+  readonly isDebug: boolean;
+}
+
+/** The formats of which there are headers, valid or not. One pass, because most requests have none. */
+export function formatsIn({ names }: HeaderList): number {
+  let formats = 0;
+  for (let i = 0; i < names.length; i++) {
+    const name = names[i] as string;
+    const { length } = name;
+    if (length === 2) {
+      if (sameName(name, 'b3')) formats |= single;
+    } else if (name.charCodeAt(3) === 0x33) {
+      if (name.slice(0, 5).toLowerCase() === 'x-b3-') formats |= multi;
+    } else if (length === 11 ? sameName(name, 'traceparent') : length === 10 && sameName(name, 'tracestate')) {
+      formats |= w3c;
+    }
+  }
+  return formats;
+}
+
+/** The format `preferred` wins if the request has several. A `tracestate` that does not belong to the result is removed. */
+export function takeIncoming(headers: HeaderList, formats: number, preferred: number): Incoming | null {
+  const b3 = (formats & single ? readSingle(headers) : null) ?? (formats & multi ? readMulti(headers) : null);
+  if ((formats & w3c) === 0) return b3;
+  const parent = readTraceparent(headers);
+  const taken = preferred === w3c || b3 === null || b3.traceId === '' ? (parent ?? b3) : b3;
+  const state = headers.has('tracestate') ? headers.getAll('tracestate').join(',') : null;
+  if (state !== null && (parent === null || parent.traceId !== taken?.traceId || !isTraceState(state))) {
+    headers.delete('tracestate');
+  }
+  return taken;
+}
+
+const b3Trace = /^(?!0+$)(?:[0-9a-f]{16}){1,2}$/;
+const b3Span = /^(?!0+$)[0-9a-f]{16}$/;
+const decisions = new Map([
+  ['0', false],
+  ['false', false],
+  ['1', true],
+  ['true', true],
+  ['d', true],
+]);
+
+function readSingle(headers: HeaderList): Incoming | null {
+  const [first = '', spanId, decision] = (headers.get('b3') ?? '').split('-', 3);
+  return spanId === undefined ? b3Of(undefined, undefined, first) : b3Of(first, spanId, decision);
+}
+
+function readMulti(headers: HeaderList): Incoming | null {
+  const decision = headers.get('x-b3-flags') === '1' ? 'd' : headers.get('x-b3-sampled');
+  return b3Of(headers.get('x-b3-traceid'), headers.get('x-b3-spanid'), decision);
+}
+
+function b3Of(traceId: string | undefined, parentId: string | undefined, decision = ''): Incoming | null {
+  const sampled = decisions.get(decision) ?? null;
+  const debug = decision === 'd';
+  if (traceId === undefined) return sampled === null ? null : { traceId: '', parentId: '', sampled, debug };
+  if (parentId === undefined || !b3Trace.test(traceId) || !b3Span.test(parentId)) return null;
+  return { traceId: traceId.padStart(32, '0'), parentId, sampled, debug };
+}
+
+/** W3C Trace Context 3.3.1.3. A member may be empty. */
+const stateMember = /^(?:[a-z0-9][a-z0-9_*/@-]{0,255}=[\x20-\x2b\x2d-\x3c\x3e-\x7e]{1,256})?$/;
+
+function isTraceState(text: string): boolean {
+  const members = text.split(',').filter((member) => member.trim() !== '');
+  return members.length <= 32 && members.every((member) => stateMember.test(member.trim()));
+}
+
+/** Keeps `tracestate`, which is passed on as it is. */
+export function removeFormats(headers: HeaderList, formats: number): void {
+  if (formats & w3c) headers.delete('traceparent');
+  if (formats & single) headers.delete('b3');
+  if (formats & multi) for (const name of multiNames) headers.delete(name);
+}
+
+const multiNames = ['x-b3-traceid', 'x-b3-spanid', 'x-b3-parentspanid', 'x-b3-sampled', 'x-b3-flags'];
+
+/** The headers must not have these formats yet. */
+export function addFormats(headers: HeaderList, formats: number, trace: Outgoing, spanId: string): void {
+  const { traceId, isSampled, isDebug } = trace;
+  if (formats & w3c) headers.appendValid('traceparent', `00-${traceId}-${spanId}${isSampled ? '-01' : '-00'}`);
+  if (formats === w3c) return;
+  const id = shortTraceId(traceId);
+  const decision = isSampled ? '1' : '0';
+  if (formats & single) headers.appendValid('b3', `${id}-${spanId}-${isDebug ? 'd' : decision}`);
+  if ((formats & multi) === 0) return;
+  headers.appendValid('X-B3-TraceId', id);
+  headers.appendValid('X-B3-SpanId', spanId);
+  headers.appendValid(isDebug ? 'X-B3-Flags' : 'X-B3-Sampled', decision);
+}
+
+/** The formats whose headers name that trace. */
+export function formatsNaming(headers: HeaderList, traceId: string): number {
+  const id = shortTraceId(traceId);
+  return (
+    (headers.get('traceparent')?.includes(id) === true ? w3c : 0) |
+    (headers.get('b3')?.startsWith(id) === true ? single : 0) |
+    (headers.get('x-b3-traceid') === id ? multi : 0)
+  );
+}
+
+/** In B3 a 64-bit ID keeps its length. */
+export function shortTraceId(traceId: string): string {
+  return traceId.startsWith('0000000000000000') ? traceId.slice(16) : traceId;
+}

@@ -1,0 +1,42 @@
+// The client for a collector of spans: the common one, or one for Jaeger's own protocols.
+
+import { createSocket } from 'node:dgram';
+import type { SpanCollector } from '#proxy/contract/tracing.ts';
+import { type CollectorClient, collectorClient, postingClient } from '#proxy/otlp/collector-client.ts';
+import { ExportError } from '#proxy/otlp/export-error.ts';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+
+/** The default limit of Jaeger's agent. */
+const longestDatagram = 65_000;
+/** With the usual size of spans, these fit into a datagram several times. */
+export const spansPerDatagram = 16;
+
+export function spanClient(collector: SpanCollector, outbound: Outbound): CollectorClient {
+  const { protocol } = collector;
+  if (protocol !== 'jaeger' && protocol !== 'jaeger-agent') {
+    return collectorClient({ ...collector, protocol }, 'traces', outbound);
+  }
+  const allowed = collector.outside === true ? outbound.within([]) : outbound;
+  return protocol === 'jaeger'
+    ? postingClient(collector, { usualPath: '/api/traces', type: 'application/x-thrift' }, allowed)
+    : agentClient(new URL(collector.url), allowed);
+}
+
+function agentClient({ hostname, port }: URL, outbound: Outbound): CollectorClient {
+  return {
+    async send(body) {
+      if (body.length > longestDatagram) throw new ExportError('the spans do not fit into a UDP datagram', null);
+      const { address, family } = await new Promise<{ address: string; family: number }>((resolve, reject) => {
+        outbound.lookup(hostname.replace(/^\[|\]$/g, ''), {}, (error, found, version = 4) => {
+          if (error === null && typeof found === 'string') resolve({ address: found, family: version });
+          else reject(error ?? new Error(`${hostname} has no address`));
+        });
+      });
+      const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
+      await new Promise<void>((resolve, reject) => {
+        socket.on('error', reject).send(body, Number(port), address, (error) => (error ? reject(error) : resolve()));
+      }).finally(() => socket.close());
+    },
+    close() {},
+  };
+}

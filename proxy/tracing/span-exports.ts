@@ -1,0 +1,98 @@
+// The export queues of a data thread, one for each collector. A queue is opened by its first span and closed when it has
+// been idle for a minute, so that changes of the configuration need no bookkeeping and lose no spans.
+
+import { ExportQueue } from '#proxy/otlp/export-queue.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
+import type { Destination, Service } from './policy.ts';
+import { spanClient, spansPerDatagram } from './span-client.ts';
+import type { SpanFacts } from './spans.ts';
+
+export interface ExportKit {
+  /** For collectors that objects name. */
+  readonly outbound: Outbound;
+  readonly log: Log;
+  readonly counted: (sent: number, dropped: number) => void;
+}
+
+interface OpenQueue {
+  readonly queue: ExportQueue<SpanFacts>;
+  wasUsed: boolean;
+}
+
+/** For all collectors of objects together. That of the proxy has its own queue, which tenants' collectors cannot fill. */
+export const maxWaitingSpans = 65_536;
+const idleMs = 60_000;
+
+export class SpanExports {
+  private readonly kit: ExportKit;
+  private readonly queues = new Map<string, OpenQueue>();
+  private waiting = 0;
+  private sweeper: NodeJS.Timeout | null = null;
+
+  constructor(kit: ExportKit) {
+    this.kit = kit;
+  }
+
+  /** Queues all spans of a request or none, and says which. */
+  add(destination: Destination, service: Service, spans: readonly SpanFacts[]): boolean {
+    const open = this.open(destination, service);
+    open.wasUsed = true;
+    if (open.queue.room < spans.length || (!destination.isOfProxy && this.waiting >= maxWaitingSpans)) {
+      this.kit.counted(0, spans.length);
+      return false;
+    }
+    if (!destination.isOfProxy) this.waiting += spans.length;
+    for (const span of spans) open.queue.add(span);
+    return true;
+  }
+
+  async close(withinMs: number): Promise<void> {
+    if (this.sweeper !== null) clearInterval(this.sweeper);
+    await Promise.all(Array.from(this.queues.values(), ({ queue }) => queue.close(withinMs)));
+  }
+
+  private open(destination: Destination, service: Service): OpenQueue {
+    // A batch of Jaeger names one service.
+    const isOfService = destination.collector.protocol.startsWith('jaeger');
+    const key = isOfService ? destination.key + JSON.stringify(service) : destination.key;
+    let open = this.queues.get(key);
+    if (open === undefined) {
+      this.queues.set(key, (open = { queue: this.newQueue(destination), wasUsed: true }));
+      this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
+    }
+    return open;
+  }
+
+  private newQueue({ collector, limits, isOfProxy }: Destination): ExportQueue<SpanFacts> {
+    const { log, counted, outbound } = this.kit;
+    const { protocol } = collector;
+    // Path and query may hold a key.
+    const fields = { collector: new URL(collector.url).host, protocol };
+    return new ExportQueue<SpanFacts>({
+      // Whoever starts the proxy may name any collector, also one on loopback.
+      client: spanClient(collector, isOfProxy ? new Outbound(allowAll) : outbound),
+      limits: protocol === 'jaeger-agent' ? { ...limits, maxExportBatchSize: spansPerDatagram } : limits,
+      encode: async (batch) => (await import('./encode.ts')).encodeSpans(batch, protocol),
+      counted: (sent, dropped) => {
+        if (!isOfProxy) this.waiting -= sent + dropped;
+        counted(sent, dropped);
+      },
+      troubled(error) {
+        if (error === null) log.info(fields, 'spans are exported again');
+        else log.warn({ ...fields, err: error }, 'cannot export spans');
+      },
+    });
+  }
+
+  private sweep(): void {
+    for (const [key, open] of this.queues) {
+      if (!open.wasUsed && open.queue.isIdle) {
+        this.queues.delete(key);
+        void open.queue.close(0);
+      }
+      open.wasUsed = false;
+    }
+  }
+}

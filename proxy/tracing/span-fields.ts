@@ -1,0 +1,16 @@
+// Fields of spans in the form that both Zipkin and Jaeger take.
+
+import type { Attributes, HrTime } from '@opentelemetry/api';
+
+export type Tag = readonly [key: string, value: string | number | boolean];
+
+export function microseconds([seconds, nanoseconds]: HrTime): number {
+  return seconds * 1e6 + Math.round(nanoseconds / 1000);
+}
+
+/** The gateway only sets texts and whole numbers. */
+export function tagsOf(attributes: Attributes): Tag[] {
+  return Object.entries(attributes).flatMap(([key, value]): Tag[] =>
+    typeof value === 'string' || typeof value === 'number' ? [[key, value]] : [],
+  );
+}

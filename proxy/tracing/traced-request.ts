@@ -1,0 +1,65 @@
+// The trace of one request while it is served: its IDs, the sampling decision, and the attempts at servers. It builds
+// no spans. Those are made from the record when the request is over, and only if the trace is kept.
+
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { Attempt, RequestTrace } from '#proxy/pipeline/request-trace.ts';
+import type { CompiledPath } from '#proxy/router/rule.ts';
+import { newSpanId, newTraceId } from './ids.ts';
+import type { Policy } from './policy.ts';
+import { addFormats, formatsIn, formatsNaming, removeFormats, takeIncoming } from './propagation.ts';
+
+export const maxAttemptSpans = 64;
+
+export class TracedRequest implements RequestTrace {
+  readonly policy: Policy;
+  readonly path: CompiledPath | null;
+  readonly traceId: string;
+  readonly spanId = newSpanId();
+  /** `` if the trace starts here. */
+  readonly parentId: string;
+  /** The decision at the start, which servers are told. */
+  readonly isSampled: boolean;
+  readonly isDebug: boolean;
+  readonly mayBeKept: boolean;
+  attempts: Attempt[] | null = null;
+  private readonly headers: HeaderList;
+  /** The configured one, and those that the client has used, so that no header names the client's span any more. */
+  private readonly formats: number;
+
+  /** Changes the client's headers at once, so that filters see, and pass on, the gateway's span. */
+  constructor(policy: Policy, path: CompiledPath | null, headers: HeaderList) {
+    const present = formatsIn(headers);
+    const isTrusted = path?.tracing?.trustIncoming ?? policy.trustIncoming;
+    const incoming = present !== 0 && isTrusted ? takeIncoming(headers, present, policy.format) : null;
+    this.policy = policy;
+    this.path = path;
+    this.headers = headers;
+    this.formats = policy.format | present;
+    this.parentId = incoming?.parentId ?? '';
+    this.traceId = incoming === null || incoming.traceId === '' ? newTraceId() : incoming.traceId;
+    this.isSampled = incoming?.sampled ?? Math.random() < policy.sampleRate;
+    this.isDebug = incoming?.debug === true;
+    this.mayBeKept = this.isSampled || policy.keepFailed || policy.keepSlowerThan !== Number.POSITIVE_INFINITY;
+    if (present !== 0) {
+      removeFormats(headers, present);
+      if (!isTrusted) headers.delete('tracestate');
+    }
+    addFormats(headers, this.formats, this, this.spanId);
+  }
+
+  /** Headers that a filter has removed from the client's request, or has set to another trace, stay as they are. */
+  passOn(headers: HeaderList): string {
+    const isClients = headers === this.headers;
+    if (isClients && !this.isSampled) return '';
+    const spanId = this.isSampled ? newSpanId() : '';
+    const formats = isClients || formatsIn(headers) !== 0 ? formatsNaming(headers, this.traceId) : this.formats;
+    removeFormats(headers, formats);
+    addFormats(headers, formats, this, spanId === '' ? this.spanId : spanId);
+    return spanId;
+  }
+
+  attempted(attempt: Attempt): void {
+    this.attempts ??= [];
+    if (this.attempts.length < maxAttemptSpans) this.attempts.push(attempt);
+  }
+}

@@ -1,0 +1,68 @@
+// Spans from OTLP's JSON in a flat form, and a collector in this process that takes them.
+
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+
+type Pairs = readonly { key: string; value: { stringValue?: string; intValue?: string | number } }[];
+
+interface OtlpSpan {
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly parentSpanId?: string;
+  readonly name: string;
+  readonly kind: number;
+  readonly startTimeUnixNano: string;
+  readonly endTimeUnixNano: string;
+  readonly status: { readonly code?: number };
+}
+
+export interface Span extends OtlpSpan {
+  /** With those of the resource. */
+  readonly attributes: Readonly<Record<string, string | number>>;
+}
+
+interface Batch {
+  readonly resourceSpans: readonly {
+    readonly resource: { readonly attributes: Pairs };
+    readonly scopeSpans: readonly { readonly spans: readonly (OtlpSpan & { readonly attributes?: Pairs })[] }[];
+  }[];
+}
+
+export function spansIn(json: string): Span[] {
+  return (JSON.parse(json) as Batch).resourceSpans.flatMap(({ resource, scopeSpans }) =>
+    scopeSpans
+      .flatMap(({ spans }) => spans)
+      .map((span) => {
+        const pairs = [...resource.attributes, ...(span.attributes ?? [])];
+        const entries = pairs.map(({ key, value }) => [key, value.stringValue ?? Number(value.intValue)] as const);
+        return { ...span, attributes: Object.fromEntries(entries) };
+      }),
+  );
+}
+
+export interface LocalServer extends Disposable {
+  readonly port: number;
+}
+
+export async function serveLocally(listener: RequestListener): Promise<LocalServer> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return { port: (server.address() as AddressInfo).port, [Symbol.dispose]: () => server.close().closeAllConnections() };
+}
+
+export interface SpanSink extends LocalServer {
+  readonly spans: readonly Span[];
+  readonly headers: readonly IncomingHttpHeaders[];
+}
+
+export async function startSpanSink(): Promise<SpanSink> {
+  const spans: Span[] = [];
+  const headers: IncomingHttpHeaders[] = [];
+  const server = await serveLocally((request, response) => {
+    headers.push(request.headers);
+    void text(request).then((json) => response.end(void spans.push(...spansIn(json))));
+  });
+  return { ...server, spans, headers };
+}
