@@ -21,6 +21,7 @@ const usage = `easegress: a service gateway
   easegress validate -f PATH        list all problems with objects
   easegress compile -f PATH         print the units that proxies would receive
   easegress status                  show which objects are served, and which proxies are behind
+  easegress top                     show what fails and what is slow, since when, and why
   easegress explain HOST/PATH       show which rule would serve a request, and why
   easegress console                 print a link to the web console
   easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
@@ -43,6 +44,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   validate: async (argv) => (await import('./commands/validate.ts')).validate(argv, terminal),
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
   status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
+  top: showTop,
   explain: explainRequest,
   console: runConsoleCommand,
   purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
@@ -151,6 +153,12 @@ async function runConsoleCommand(argv: readonly string[]): Promise<number> {
   const { onShutdown } = await import('#proxy/process/shutdown.ts');
   const shutdown = onShutdown(() => process.exit(1));
   return consoleCommand(argv, terminal, shutdown.signal).finally(() => shutdown[Symbol.dispose]());
+}
+
+async function showTop(argv: readonly string[]): Promise<number> {
+  const { topCommand } = await import('./commands/top/top.ts');
+  const { ttyScreen } = await import('./commands/top/tty-screen.ts');
+  return topCommand(argv, terminal, ttyScreen(process.stdin, process.stdout, process.env['TERM']));
 }
 
 /** The objects are compiled by one half and the question is answered by the other. */

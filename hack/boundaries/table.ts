@@ -351,6 +351,19 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   // Figures of the traffic, merged over all proxies.
   'operator/figures': { rooms: ['operator/compile/result.ts', 'operator/publish', ...contract] },
+  // What `easegress top` shows, and the status of objects in Easegress's format.
+  'operator/top': {
+    rooms: [
+      'operator/compile/result.ts',
+      'operator/figures',
+      'operator/publish',
+      'operator/resources',
+      'operator/status',
+      'operator/store',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   'operator/purge': {
     rooms: [
       'operator/compile/result.ts',
@@ -382,6 +395,7 @@ export const rooms: Readonly<Record<string, Room>> = {
       'operator/console',
       'operator/nginx',
       'operator/purge/messages.ts',
+      'operator/top',
       'operator/compile',
       'operator/settings',
       'operator/kubernetes',

@@ -9,6 +9,7 @@ import { explainFields } from './explain.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { purgeSettings } from './purge.ts';
 import { statusFields } from './status.ts';
+import { topSettings } from './top/top.ts';
 import { wasmSettings } from './wasm-data.ts';
 
 const places = ['-f, --files PATH', 'file, folder, or - for standard input; can be repeated'] as const;
@@ -48,6 +49,13 @@ Prints a link to the web console, which signs one browser in. Without --debug it
 keeps running: it forwards a port to the operator, and sends the token of your kubeconfig with each request.
 
 ${describeFlags(consoleSettings)}`,
+  top: `easegress top [[KIND/]NAME] [flags]
+
+Shows what fails and what is slow, since when, and which object causes it, and a table of the traffic of all proxies. A name
+limits it to the traffic of that object. At a terminal it refreshes until you press q. Without --debug it forwards the debug
+port of the operator in the cluster that kubectl uses. Exit code 1 if a proxy is missing from the figures, 2 for incorrect usage.
+
+${describeFlags(topSettings)}`,
   purge: `easegress purge [KIND/]NAME [flags]
 
 Removes cached responses of a Pipeline, or of httpserver/NAME or globalfilter/NAME, from all proxies. Without --debug it uses

@@ -21,6 +21,8 @@ export interface OperatorFlags {
     readonly release: string;
     readonly args: readonly string[];
   };
+  /** Why the Deployments could not be listed. */
+  readonly unreadable?: string;
   readonly flags: readonly string[];
   /** `` = nothing to say. */
   readonly note: string;
@@ -84,7 +86,8 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
   try {
     answer = await client.request({ path: `/apis/apps/v1${place}/deployments`, query: { labelSelector } });
   } catch (error) {
-    return { flags: [], note: `the operator's Deployment cannot be read, so ${defaults}: ${troubleOf(error).message}` };
+    const { message: unreadable } = troubleOf(error);
+    return { flags: [], unreadable, note: `the operator's Deployment cannot be read, so ${defaults}: ${unreadable}` };
   }
   const read = deployments.safeParse(answer);
   const found = (read.success ? read.data.items : []).filter(

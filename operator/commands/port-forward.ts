@@ -12,6 +12,8 @@ export interface ForwardTarget {
   /** '' = kubectl's default. */
   readonly kubeconfig: string;
   readonly context: string;
+  /** Ends kubectl. */
+  readonly signal?: AbortSignal;
 }
 
 export interface Forward extends Disposable {
@@ -23,11 +25,12 @@ const startMs = 30_000;
 const maxComplaint = 2_000;
 
 export async function forwardPort(target: ForwardTarget, env: Terminal['env']): Promise<Forward> {
-  const { namespace, name, port, kubeconfig, context } = target;
+  const { namespace, name, port, kubeconfig, context, signal } = target;
   const cluster = Object.entries({ kubeconfig, context }).filter(([, value]) => value !== '');
   const flags = [...cluster, ['namespace', namespace], ['address', '127.0.0.1']].map((flag) => `--${flag.join('=')}`);
   const child = spawn('kubectl', ['port-forward', ...flags, `deployment/${name}`, `:${port}`], {
     env,
+    signal,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const { promise, resolve, reject } = Promise.withResolvers<string>();

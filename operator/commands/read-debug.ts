@@ -94,9 +94,9 @@ const longestPage = 256 * 1024 * 1024;
 
 export async function readOperator(address: string): Promise<OperatorPages> {
   const base = debugUrl(address);
-  const [sessions, statuses] = await Promise.all([page(base, 'sessions'), page(base, 'status')]);
+  const [sessions, statuses] = await Promise.all([readPage(base, 'sessions'), readPage(base, 'status')]);
   const [others, led, files, figures] = await Promise.all(
-    ['replicas', 'leader', 'files', 'figures'].map((name) => page(base, name, null)),
+    ['replicas', 'leader', 'files', 'figures'].map((name) => readPage(base, name, { absent: null })),
   );
   const read = pagesShape.safeParse({ sessions, figures, statuses, files, others, led });
   if (!read.success) throw new Error(`${base}/debug did not answer like an operator; does it have the same version?`);
@@ -106,7 +106,7 @@ export async function readOperator(address: string): Promise<OperatorPages> {
 
 /** The live states from the operator that knows most proxies. Null if all operators are too old to have them. */
 export async function readStates(addresses: readonly string[]): Promise<StatesPage | null> {
-  const pages = await Promise.all(addresses.map((address) => page(debugUrl(address), 'states', null)));
+  const pages = await Promise.all(addresses.map((address) => readPage(debugUrl(address), 'states', { absent: null })));
   const known = pages.flatMap((one) => statesPage.safeParse(one).data ?? []);
   return known.toSorted((a, b) => b.proxies - a.proxies)[0] ?? null;
 }
@@ -118,12 +118,19 @@ export function debugUrl(address: string): string {
     : `http://${address.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`;
 }
 
-/** `absent`: instead of a page that an operator without other replicas does not have. */
-async function page(base: string, name: string, absent?: null): Promise<unknown> {
-  const url = `${base}/debug/${name}`;
+interface PageOptions {
+  /** Returned instead of a page that the operator does not have. */
+  readonly absent?: null;
+  /** Replaces the usual timeout. */
+  readonly signal?: AbortSignal;
+}
+
+/** `name` may have a query. */
+export async function readPage(base: string, name: string, { absent, signal }: PageOptions = {}): Promise<unknown> {
+  const url = `${base}/debug/${name.replace(/\?.*/, '')}`;
   let response: Response;
   try {
-    response = await fetch(url, { signal: AbortSignal.timeout(patienceMs) });
+    response = await fetch(`${base}/debug/${name}`, { signal: signal ?? AbortSignal.timeout(patienceMs) });
   } catch (error) {
     const reason = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : '';
     const hint =

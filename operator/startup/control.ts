@@ -17,6 +17,7 @@ import { createStatusTable, type StatusTable } from '#operator/status/status.ts'
 import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
 import type { StatusWriter } from '#operator/status/writing/status-writer.ts';
 import { createStore, type Store } from '#operator/store/store.ts';
+import { RecentChanges } from '#operator/top/recent-changes.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { functionsOfFolder, gatewayOf, type StartFunctions } from './open-functions.ts';
 
@@ -29,6 +30,7 @@ export interface Control extends AsyncDisposable {
   readonly compiler: Compiler;
   readonly compiling: CompilerOptions;
   readonly statuses: StatusTable;
+  readonly changes: RecentChanges;
   readonly loop: Loop;
   readonly purges: Purges;
   /** Null = nothing is written. */
@@ -86,6 +88,7 @@ export async function startControl({
   run.use(functions);
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   const questions = new FleetQuestions(sessions, systemClock);
+  const recent = new RecentChanges(() => systemClock.now());
   const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
   const childKit = { ...runner, sessions, store, log, release: compiling?.functions?.release };
   const child = writing === undefined ? run.use(new ChildRunner(childKit)) : null;
@@ -99,6 +102,7 @@ export async function startControl({
       publish(delta) {
         sessions.publish(delta);
         child?.published(delta);
+        recent.published(delta);
         trimAfter(delta.upserts.length);
       },
       status: (change) => reporter.update(change),
@@ -107,6 +111,7 @@ export async function startControl({
     }),
   );
   await unlessAborted(loop.started, signal);
+  recent.start();
   const parts = run.move();
   return {
     sessions,
@@ -116,6 +121,7 @@ export async function startControl({
     compiler,
     compiling: compiling ?? { portMode: 'files' },
     statuses,
+    changes: recent,
     loop,
     purges,
     writer,

@@ -3,22 +3,33 @@
 import type { Admin } from '#proxy/process/admin.ts';
 import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
 import { describeStates } from '#operator/peers/fleet-states.ts';
+import { resourceKinds } from '#operator/resources/index.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
 import type { Control } from './control.ts';
 
 const figuresTimeoutMs = 2_000;
+const kindsWithTraffic = ['HTTPServer', 'Pipeline', ...resourceKinds.map(({ kind }) => kind)];
 
 /** Debug pages of the control plane, which `easegress run` serves next to the proxy's. */
-export function registerPages(
-  admin: Admin,
-  { store, statuses, sessions }: Control,
-  fleet: FleetSharing | null = null,
-): void {
+export function registerPages(admin: Admin, control: Control, fleet: FleetSharing | null = null): void {
+  const { store, statuses, sessions } = control;
+  const readStates = (): ReturnType<typeof describeStates> => describeStates(sessions, fleet);
   admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, redactedObject));
   admin.debug('sessions', () => sessions.rows());
   admin.debug('runners', () => sessions.rows('runners'));
   admin.debug('figures', () => sessions.askAll('figures', null, figuresTimeoutMs));
-  admin.debug('states', () => describeStates(sessions, fleet));
+  admin.debug('states', readStates);
+  admin.debug('top', async (query) =>
+    (await import('#operator/top/read-top.ts')).readTop({ ...control, readStates }, query),
+  );
+  admin.collection('/status/objects', async (name, { kind = '', namespace = 'default' }) => {
+    const { objectStatus } = await import('#operator/top/easegress-status.ts');
+    // In Easegress a name is unique over all kinds.
+    const kinds = kind === '' ? kindsWithTraffic : [kind];
+    const key = kinds.map((one) => ({ kind: one, namespace, name })).find((one) => statuses.all.has(keyOf(one)));
+    return key === undefined ? null : objectStatus(control, key);
+  });
   admin.debug('status', () => [...statuses.all.values()]);
   admin.debug('files', () => [...store.placeDiagnostics().values()].flat());
 }

@@ -23,6 +23,9 @@ export interface AdminOptions {
 
 export type DebugPage = (query: Readonly<Record<string, string>>) => unknown;
 
+/** Null = there is nothing of that name. */
+export type NamedPage = (name: string, query: Readonly<Record<string, string>>) => Promise<unknown>;
+
 export interface Admin extends AsyncDisposable {
   readonly port: number;
   /** 0 = there are none. */
@@ -31,24 +34,28 @@ export interface Admin extends AsyncDisposable {
   debug(name: string, page: DebugPage): void;
   /** Like debug(), but for a POST, which may have side effects. */
   action(name: string, page: DebugPage): void;
+  /** Like debug(), but under `<path>/<name>`, where `path` has two segments, such as `/status/objects`. */
+  collection(path: string, page: NamedPage): void;
 }
 
 /** Resolves when both listeners are bound. */
 export async function startAdmin(options: AdminOptions): Promise<Admin> {
   const pages = new Map<string, DebugPage>();
   const actions = new Map<string, DebugPage>();
+  const collections = new Map<string, NamedPage>();
   const faults = new PageFaults(options.log);
   const open = await openPages(options, faults);
   try {
     const debug =
       options.debugPort === null
         ? null
-        : await openDebug(options.debugPort, options.metrics, { pages, actions, faults });
+        : await openDebug(options.debugPort, options.metrics, { pages, actions, collections, faults });
     return {
       port: (open.address() as AddressInfo).port,
       debugPort: debug?.port ?? 0,
       debug: (name, page) => void pages.set(name, page),
       action: (name, page) => void actions.set(name, page),
+      collection: (path, page) => void collections.set(path, page),
       async [Symbol.asyncDispose]() {
         await Promise.all([close(open), debug?.[Symbol.asyncDispose]()]);
       },
@@ -148,17 +155,23 @@ function close(server: Server): Promise<void> {
 interface DebugPages {
   readonly pages: ReadonlyMap<string, DebugPage>;
   readonly actions: ReadonlyMap<string, DebugPage>;
+  readonly collections: ReadonlyMap<string, NamedPage>;
   readonly faults: PageFaults;
 }
 
 async function openDebug(
   port: number,
   metrics: Metrics,
-  { pages, actions, faults }: DebugPages,
+  { pages, actions, collections, faults }: DebugPages,
 ): Promise<AsyncDisposable & { readonly port: number }> {
   // Use the default export: a bundled CommonJS package has no other.
   const { default: fastify } = await import('fastify');
-  const server = fastify({ logger: false, forceCloseConnections: true, http: timeouts });
+  const server = fastify({
+    logger: false,
+    forceCloseConnections: true,
+    http: timeouts,
+    routerOptions: { maxParamLength: 1024 },
+  });
   bound(server.server, 'debug', metrics);
   // A web page on this machine must not read these pages through DNS rebinding, or send requests to them.
   server.addHook('onRequest', async (request, reply) => {
@@ -185,6 +198,13 @@ async function openDebug(
   };
   server.get('/debug/:name', show(pages));
   server.post('/debug/:name', show(actions));
+  server.get('/:group/:collection/:name', async (request, reply) => {
+    const { group, collection, name } = request.params as Record<'group' | 'collection' | 'name', string>;
+    const page = collections.get(`/${group}/${collection}`);
+    if (page === undefined) return reply.code(404).send('no such page\n');
+    const value = await page(name, request.query as Record<string, string>);
+    return value === null ? reply.code(404).send({ code: 404, message: 'not found' }) : reply.send(value);
+  });
   await server.listen({ host: '127.0.0.1', port });
   return {
     port: (server.server.address() as AddressInfo).port,

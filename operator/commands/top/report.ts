@@ -1,0 +1,99 @@
+// The upper part of `top`: the totals, and the problems in sentences.
+
+import { amount, counted, duration, percent } from '#operator/top/amounts.ts';
+import { titleOf } from '#operator/top/names.ts';
+import type { Problem, TopPage } from '#operator/top/page.ts';
+import { rateWindows } from '#proxy/contract/traffic.ts';
+import { stateLines } from '../state-lines.ts';
+
+/** Its text may still contain control characters. */
+export interface Line {
+  readonly text: string;
+  readonly style?: 'red' | 'yellow' | 'green' | 'bold' | 'dim' | 'inverse';
+}
+
+/** Of the labels in front of problems. */
+export const labelWidth = 11;
+const maxListed = 5;
+const styles = { failing: 'red', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;
+
+/** `now` is in milliseconds since 1970. */
+export function summaryLines({ proxies, missing, isPartial, total }: TopPage, now: number): Line[] {
+  const parts = [timeOf(now, 0), counted(proxies, 'proxy', 'proxies')];
+  if (total !== null && total.rates.m1.requests > 0) {
+    const { requests, errors, failures } = total.rates.m1;
+    parts.push(
+      `${amount(requests)} req/s`,
+      `${percent(failures, requests)} fail`,
+      `${percent(errors - failures, requests)} 4xx`,
+    );
+    if (total.latency !== null) parts.push(`p50 ${duration(total.latency.p50)}`, `p99 ${duration(total.latency.p99)}`);
+  } else if (proxies > 0) parts.push('no requests in the last minute');
+  const gaps = [
+    ...(proxies === 0 && missing.length === 0 ? ['no proxy is connected to the operator'] : []),
+    ...shortened(
+      missing.map(({ who, reason }) => `${who} is not in the figures: ${reason}`),
+      missing.length,
+      'did not answer',
+    ),
+    ...(isPartial
+      ? ['some requests are not in the figures: a data thread is busy, or has no memory left for them']
+      : []),
+  ];
+  return [{ text: parts.join('   '), style: 'bold' }, ...gaps.map((text) => labelled('MISSING', text, 'red'))];
+}
+
+export function problemLines({ proxies, problems, live, broken }: TopPage, now: number): Line[] {
+  const states = stateLines({ ...live, truncated: false }, now);
+  const untold = broken.objects.filter(({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)));
+  const count = broken.count - (broken.objects.length - untold.length);
+  const objects = untold.map(({ object, message }) => `${titleOf(object)}: ${message}`);
+  const rest = 'are listed by `easegress status`';
+  const none: Line[] = proxies === 0 ? [] : [{ text: 'No route fails, and none has become slower.', style: 'green' }];
+  return [
+    ...(problems.length === 0 ? none : problems.flatMap((problem) => linesOf(problem, now))),
+    ...shortened(states, states.length, 'are listed by `easegress status --debug`').map((text) =>
+      labelled('STATE', text),
+    ),
+    ...shortened(objects, count, rest).map((text) => labelled('OBJECT', text)),
+  ];
+}
+
+function linesOf(problem: Problem, now: number): Line[] {
+  const { kind, route, object, moreRoutes, symptom, cause, lastFailure, changes } = problem;
+  const whose = object === null ? '' : ` of ${titleOf(object)}`;
+  const more = moreRoutes === 0 ? '' : ` and ${counted(moreRoutes, 'more route')}`;
+  const details = [
+    `${symptom}, ${periodOf(problem, now)}`,
+    ...(cause === null ? [] : [`cause: ${cause.object === null ? '' : `${titleOf(cause.object)}: `}${cause.text}`]),
+    ...changes.map(({ what, secondsAgo }) => `changed at ${timeOf(now, secondsAgo)}: ${what}`),
+    ...(lastFailure === '' ? [] : [`last: ${lastFailure}`]),
+  ];
+  return [
+    labelled(kind.toUpperCase(), `${route}${whose}${more}`, styles[kind]),
+    ...details.map((text) => labelled('', text)),
+  ];
+}
+
+/** The history has steps of 15 seconds, so times are shown without seconds. */
+function periodOf({ since, until }: Problem, now: number): string {
+  const clock = (secondsAgo: number): string => timeOf(now, secondsAgo).slice(0, 5);
+  const isOlder = since >= rateWindows.m15;
+  if (until !== null) return `${isOlder ? '' : `from ${clock(since)} `}until ${clock(until)}`;
+  if (isOlder) return 'for 15 min or more';
+  return `since ${clock(since)} (about ${since < 120 ? `${since} s` : `${Math.round(since / 60)} min`})`;
+}
+
+/** Local time of day. */
+export function timeOf(now: number, secondsAgo: number): string {
+  return new Date(now - secondsAgo * 1000).toTimeString().slice(0, 8);
+}
+
+export function labelled(label: string, text: string, style?: Line['style']): Line {
+  return { text: label.padEnd(labelWidth) + text, ...(style === undefined ? {} : { style }) };
+}
+
+function shortened(texts: readonly string[], count: number, rest: string): string[] {
+  const shown = texts.slice(0, maxListed);
+  return count > shown.length ? [...shown, `${count - shown.length} more ${rest}`] : shown;
+}

@@ -1,0 +1,97 @@
+// Reads /debug/top of an operator: at the address of --debug, or in the cluster through `kubectl port-forward`.
+
+import { z } from 'zod';
+import { ClusterError } from '#operator/kubernetes/cluster.ts';
+import { topPage, type TopPage, type TopQuery } from '#operator/top/page.ts';
+import { SettingsError } from '#proxy/process/flags.ts';
+import { readOperatorFlags } from '../operator-flags.ts';
+import { forwardPort, type Forward, type ForwardTarget } from '../port-forward.ts';
+import { openClient } from '../read-cluster.ts';
+import { debugUrl, readPage } from '../read-debug.ts';
+import type { Terminal } from '../terminal.ts';
+
+export interface SourceSettings {
+  readonly debug: string;
+  readonly kubeconfig: string;
+  readonly context: string;
+  readonly release: string;
+}
+
+const answer = z.union([topPage, z.object({ error: z.string() })]);
+/** An operator asks several questions in a row, and waits in each for a proxy that hangs. */
+const timeoutMs = 30_000;
+
+export class TopSource implements Disposable {
+  private readonly settings: SourceSettings;
+  private readonly terminal: Terminal;
+  private readonly ended = new AbortController();
+  private target: ForwardTarget | null = null;
+  private forward: Forward | null = null;
+
+  constructor(settings: SourceSettings, terminal: Terminal) {
+    this.settings = settings;
+    this.terminal = terminal;
+  }
+
+  /** One call at a time. */
+  async read(query: TopQuery): Promise<TopPage> {
+    const base = debugUrl(await this.address());
+    const search = new URLSearchParams({ ...query, limit: String(query.limit) }).toString();
+    const signal = AbortSignal.any([this.ended.signal, AbortSignal.timeout(timeoutMs)]);
+    const page = await readPage(base, `top?${search}`, { absent: null, signal }).catch((error: unknown) => {
+      // The Pod may be gone. The next call forwards to another.
+      this.disconnect();
+      throw error;
+    });
+    if (page === null)
+      throw new Error(`${base} has no figures; use the debug port of an operator, and upgrade it if it is older`);
+    const { data } = answer.safeParse(page);
+    if (data === undefined)
+      throw new Error(`${base}/debug did not answer like an operator; does it have the same version?`);
+    if ('error' in data) throw new Error(data.error);
+    return data;
+  }
+
+  [Symbol.dispose](): void {
+    this.ended.abort();
+    this.disconnect();
+  }
+
+  private disconnect(): void {
+    this.forward?.[Symbol.dispose]();
+    this.forward = null;
+  }
+
+  private async address(): Promise<string> {
+    // Any replica knows the whole fleet, so of a list as `status` takes it, the first is enough.
+    const [debug = ''] = this.settings.debug.split(',');
+    if (debug !== '') return debug;
+    this.target ??= await this.findOperator();
+    this.forward ??= await forwardPort({ ...this.target, signal: this.ended.signal }, this.terminal.env);
+    return this.forward.address;
+  }
+
+  private async findOperator(): Promise<ForwardTarget> {
+    const { kubeconfig, context, release } = this.settings;
+    const local = 'For a gateway that runs from a folder, set its debug port with --debug';
+    using client = await openClient(this.settings, this.terminal).catch((error: unknown) => {
+      if (!(error instanceof ClusterError)) throw error;
+      throw new SettingsError(`${error.message}. ${local}`, { cause: error });
+    });
+    const { deployment, unreadable } = await readOperatorFlags(client, release);
+    if (unreadable !== undefined) {
+      throw new Error(
+        `cannot list Deployments to find the operator: ${unreadable}. Name it with --release NAMESPACE/NAME, or use --debug`,
+      );
+    }
+    if (deployment === undefined) throw new Error(`the cluster has no operator; check --context. ${local}`);
+    const { namespace, name, args } = deployment;
+    const port = Number(args.findLast((arg) => arg.startsWith('--debug-port='))?.split('=')[1]);
+    if (port > 0) return { namespace, name, port, kubeconfig, context };
+    throw new Error(
+      `the operator ${namespace}/${name} has no debug port. Set the chart value operator.debugPort, as in: ` +
+        `helm upgrade ${deployment.release} CHART -n ${namespace} --reuse-values --set operator.debugPort=9092. ` +
+        'The proxies keep running, and keep their figures',
+    );
+  }
+}

@@ -1,0 +1,105 @@
+// The page /debug/top: what `easegress top` asks an operator, and what it gets. The command prints it with `-o json`.
+
+import { z } from 'zod';
+import { statesPage } from '#proxy/contract/live-state.ts';
+import { mostRows, type FigureKind } from '#proxy/contract/traffic.ts';
+
+/** In the order in which a request passes them. */
+export const viewNames = ['listeners', 'hosts', 'routes', 'pipelines', 'filters', 'pools', 'servers'] as const;
+export type View = (typeof viewNames)[number];
+
+export const kindOfView: Readonly<Record<View, FigureKind>> = {
+  listeners: 'listener',
+  hosts: 'owner',
+  routes: 'route',
+  pipelines: 'pipeline',
+  filters: 'filter',
+  pools: 'pool',
+  servers: 'endpoint',
+};
+
+export const sortNames = ['requests', 'errors', 'failures', 'latency'] as const;
+
+export const topQuery = z.object({
+  view: z.enum(viewNames).default('routes'),
+  sort: z.enum(sortNames).default('requests'),
+  limit: z.coerce.number().int().min(1).max(mostRows).default(20),
+  /** Together they select objects; '' matches all. `kind` may be in any case, and plural. */
+  kind: z.string().default(''),
+  namespace: z.string().default(''),
+  name: z.string().default(''),
+});
+export type TopQuery = z.infer<typeof topQuery>;
+
+const objectKey = z.object({ kind: z.string(), namespace: z.string(), name: z.string() });
+const rate = z.object({
+  requests: z.number(),
+  errors: z.number(),
+  failures: z.number(),
+  meanMs: z.number().nullable(),
+});
+const ms = z.number();
+
+/** The fields mean the same as those of `Figures` in operator/figures. */
+const traffic = z.object({
+  rates: z.object({ now: rate, m1: rate, m5: rate, m15: rate }),
+  latency: z
+    .object({ min: ms, mean: ms, max: ms, p25: ms, p50: ms, p75: ms, p90: ms, p95: ms, p98: ms, p99: ms, p999: ms })
+    .nullable(),
+  codes: z.record(z.string(), z.number()),
+  totals: z.object({ requests: z.number(), errors: z.number(), bytesIn: z.number(), bytesOut: z.number() }),
+  /** One for each of the last 15 minutes, oldest first. */
+  minutes: z.array(rate),
+});
+export type Traffic = z.infer<typeof traffic>;
+
+const row = traffic.extend({
+  id: z.string(),
+  name: z.string(),
+  /** Null if the object has been deleted. */
+  object: objectKey.nullable(),
+});
+export type TopRow = z.infer<typeof row>;
+
+/** Most urgent first. */
+export const problemKinds = ['failing', 'slower', 'refusing', 'slow', 'recovered'] as const;
+export type ProblemKind = (typeof problemKinds)[number];
+
+const problem = z.object({
+  kind: z.enum(problemKinds),
+  route: z.string(),
+  object: objectKey.nullable(),
+  /** Other routes to the same pipeline with the same problem. */
+  moreRoutes: z.number(),
+  symptom: z.string(),
+  /** Seconds ago. 900 means that it began before the history. */
+  since: z.number(),
+  /** Seconds ago; null = it continues. */
+  until: z.number().nullable(),
+  cause: z.object({ object: objectKey.nullable(), text: z.string() }).nullable(),
+  /** '' = not known. */
+  lastFailure: z.string(),
+  /** What changed on the route's path when the problem began. */
+  changes: z.array(z.object({ what: z.string(), secondsAgo: z.number() })),
+});
+export type Problem = z.infer<typeof problem>;
+
+export const topPage = z.object({
+  /** Proxies that answered. */
+  proxies: z.number(),
+  /** Their requests are not in the figures. */
+  missing: z.array(z.object({ who: z.string(), reason: z.string() })),
+  /** A proxy answered, but without some of its requests. */
+  isPartial: z.boolean(),
+  /** All listeners together, whatever the query selects. Null without requests in the last 15 minutes. */
+  total: traffic.nullable(),
+  problems: z.array(problem),
+  /** Live states that refuse or divert requests. */
+  live: statesPage,
+  /** The first few objects that are not served as they specify, and the number of all. */
+  broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
+  rows: z.array(row),
+  /** More rows match than the page has. */
+  isCut: z.boolean(),
+});
+export type TopPage = z.infer<typeof topPage>;

@@ -1,0 +1,110 @@
+// Builds the page /debug/top from the figures of the whole fleet, the live states and the status of objects.
+
+import { sumFigures, type Figures, type Rate } from '#operator/figures/figures.ts';
+import type { AskFleet } from '#operator/publish/ask-fleet.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { ObjectStatus } from '#operator/status/status.ts';
+import type { Store } from '#operator/store/store.ts';
+import type { StatesPage } from '#proxy/contract/live-state.ts';
+import { stepSeconds } from '#proxy/contract/traffic.ts';
+import type { Origin } from '#proxy/contract/units.ts';
+import { nearest } from '#proxy/primitives/nearest.ts';
+import { faultIn } from './fault.ts';
+import { nameOf, objectOf, type Units } from './names.ts';
+import { kindOfView, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
+import { readListeners, readProblems } from './problems.ts';
+import type { RecentChanges } from './recent-changes.ts';
+import { matcherOf, readRows, scopeOf } from './scope.ts';
+
+export interface TopSources {
+  readonly askFleet: AskFleet;
+  readonly compiler: { units(): Units };
+  readonly store: Pick<Store, 'list'>;
+  readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
+  readonly changes: Pick<RecentChanges, 'secondsAgo'>;
+  readonly readStates: () => Promise<StatesPage>;
+}
+
+const maxBroken = 5;
+
+export async function readTop(sources: TopSources, input: unknown): Promise<TopPage | { readonly error: string }> {
+  const { askFleet, compiler, store, statuses, changes } = sources;
+  const { data: query } = topQuery.safeParse(input);
+  if (query === undefined) return { error: 'the query is invalid; use the `easegress top` of this version' };
+  const units = compiler.units();
+  const matches = matcherOf(query);
+  if (matches !== null && !store.list().some(matches)) return { error: notFound(query, store.list()) };
+  const scope = matches === null ? null : scopeOf(units, matches);
+  const faultOf = (unit: string): string => {
+    const object = objectOf(units, unit);
+    return object === null ? '' : faultIn(statuses.all.get(keyOf(object))?.conditions);
+  };
+  const [listeners, table, problems, live] = await Promise.all([
+    readListeners(askFleet),
+    readRows(askFleet, scope, { ...query, kind: kindOfView[query.view] }),
+    readProblems({ askFleet, units, changes, faultOf }, scope),
+    sources.readStates(),
+  ]);
+  const total = sumFigures(listeners.rows);
+  const inScope = scope === null ? null : new Set(Object.values(scope.under).flat());
+  const broken = [...statuses.all.values()].filter(
+    (status) => faultIn(status.conditions) !== '' && matches?.(status.object) !== false,
+  );
+  const missing = new Map([...listeners.missing, ...table.missing].map(({ who, reason }) => [who, { who, reason }]));
+  return {
+    proxies: listeners.proxies,
+    missing: [...missing.values()],
+    isPartial: listeners.isPartial || table.isPartial,
+    total: total === null ? null : trafficOf(total),
+    problems,
+    live: { ...live, states: live.states.filter(({ degraded, unit }) => degraded && inScope?.has(unit) !== false) },
+    broken: {
+      objects: broken
+        .slice(0, maxBroken)
+        .map((status) => ({ object: originOf(status.object), message: faultIn(status.conditions) })),
+      count: broken.length,
+    },
+    rows: table.rows.map((row) => ({
+      id: row.id,
+      name: nameOf(units, row),
+      object: objectOf(units, row.unit),
+      ...trafficOf(row),
+    })),
+    isCut: table.isCut,
+  };
+}
+
+function notFound(query: TopQuery, objects: readonly Origin[]): string {
+  const { kind, namespace, name } = query;
+  const place = namespace === '' ? '' : ` in the namespace ${namespace}`;
+  if (name === '') return `there are no objects${place}; check --namespace`;
+  const others = objects.filter(matcherOf({ ...query, name: '' }) ?? (() => true));
+  const near = nearest(name, new Set(others.map((object) => object.name)));
+  const remedy = near === null ? '`easegress status` lists the objects' : `did you mean ${near}?`;
+  return `there is no ${kind || 'object'} ${name}${place}; ${remedy}`;
+}
+
+function originOf({ kind, namespace, name }: Origin): Origin {
+  return { kind, namespace, name };
+}
+
+function trafficOf({ rates, latency, codes, totals, history }: Figures): Traffic {
+  const steps = 60 / stepSeconds;
+  const minutes = Array.from({ length: history.length / steps }, (_, minute) =>
+    meanOf(history.slice(minute * steps, (minute + 1) * steps)),
+  );
+  const { requests, errors, bytesIn, bytesOut } = totals;
+  return { rates, latency, codes, totals: { requests, errors, bytesIn, bytesOut }, minutes };
+}
+
+function meanOf(rates: readonly Rate[]): Rate {
+  const mean = (valueOf: (rate: Rate) => number): number =>
+    rates.reduce((sum, rate) => sum + valueOf(rate), 0) / rates.length;
+  const requests = mean((rate) => rate.requests);
+  return {
+    requests,
+    errors: mean(({ errors }) => errors),
+    failures: mean(({ failures }) => failures),
+    meanMs: requests === 0 ? null : mean((rate) => rate.requests * (rate.meanMs ?? 0)) / requests,
+  };
+}

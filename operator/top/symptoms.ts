@@ -1,0 +1,139 @@
+// Decides from the figures of one route whether something is wrong with it, and since when. A route is compared with its
+// own last 15 minutes, because what is slow for one is normal for another.
+
+import type { Figures, HistoryPoint, Rate } from '#operator/figures/figures.ts';
+import { stepSeconds } from '#proxy/contract/traffic.ts';
+import { amount, duration, percent } from './amounts.ts';
+import type { Problem } from './page.ts';
+
+export interface Symptom extends Pick<Problem, 'kind' | 'symptom' | 'since' | 'until'> {
+  /** Orders the symptoms of one kind: how much traffic suffers. */
+  readonly weight: number;
+}
+
+/** Bad steps with more good traffic than this between them belong to different incidents. */
+const quietSteps = 60 / stepSeconds;
+/** A few slow or refused requests are no trend. */
+const minRequests = 5;
+const slower = { factor: 3, byMs: 50 };
+const slowMedianMs = 1_000;
+const refusing = { factor: 4, share: 0.2 };
+
+export function symptomsOf(route: Figures): Symptom[] {
+  const found = [failing(route) ?? recovered(route), slowerThanUsual(route) ?? slow(route), refusingMore(route)];
+  return found.filter((symptom) => symptom !== null);
+}
+
+/** The last minute would understate a problem that has just begun. The last step says more, if it has enough failures. */
+export function failureWindow({ rates }: Figures): 'now' | 'm1' {
+  return rates.now.failures * stepSeconds >= minRequests ? 'now' : 'm1';
+}
+
+function failing(route: Figures): Symptom | null {
+  const { history, codes } = route;
+  const current = route.rates[failureWindow(route)];
+  if (current.failures === 0) return null;
+  // A route that always has a few failures must not hide when they became many.
+  const share = (rate: Rate): number => rate.failures / rate.requests;
+  const { since } = incident(history, (point) => share(point) >= share(current) / 4) ?? { since: 60 };
+  const symptom = `${percent(current.failures, current.requests)} of ${amount(current.requests)} req/s fail${withCodes(codes, 5)}`;
+  return { kind: 'failing', symptom, since, until: null, weight: current.failures };
+}
+
+function recovered({ history }: Figures): Symptom | null {
+  const last = incident(history, ({ failures }) => failures > 0, history.length);
+  if (last === null) return null;
+  const failures = sumOf(last.points, 'failures');
+  if (failures < minRequests) return null;
+  const symptom = `${amount(Math.round(failures))} requests failed`;
+  return { kind: 'recovered', symptom, since: last.since, until: last.until, weight: failures };
+}
+
+function slowerThanUsual({ history, latency }: Figures): Symptom | null {
+  const usualMs = usual(history, ({ meanMs }) => meanMs ?? 0);
+  const limit = Math.max(usualMs * slower.factor, usualMs + slower.byMs);
+  const found = ongoing(history, ({ meanMs }) => (meanMs ?? 0) >= limit);
+  if (found === null) return null;
+  const recent = found.points.slice(0, quietSteps);
+  const requests = sumOf(recent, 'requests');
+  const meanMs = recent.reduce((sum, point) => sum + (point.meanMs ?? 0) * point.requests * stepSeconds, 0) / requests;
+  const tail = latency === null ? '' : ` (p99 ${duration(latency.p99)})`;
+  const symptom = `requests take ${duration(meanMs)} on average${tail}, up from ${duration(usualMs)}`;
+  return { kind: 'slower', symptom, since: found.since, until: null, weight: requests * (meanMs - usualMs) };
+}
+
+function slow({ rates: { m1 }, history, latency }: Figures): Symptom | null {
+  if (latency === null || latency.p50 < slowMedianMs) return null;
+  const found = incident(history, ({ meanMs }) => (meanMs ?? 0) >= slowMedianMs / 2);
+  if (found === null || m1.requests === 0) return null;
+  const symptom = `half of the requests take ${duration(latency.p50)} or more (p99 ${duration(latency.p99)})`;
+  return { kind: 'slow', symptom, since: found.since, until: null, weight: m1.requests * latency.p50 };
+}
+
+export function refusingMore({ history, codes }: Figures): Symptom | null {
+  const share = ({ errors, failures, requests }: Rate): number => (errors - failures) / requests;
+  const usualShare = usual(history, share);
+  const found = ongoing(history, (point) => share(point) >= Math.max(refusing.share, usualShare * refusing.factor));
+  if (found === null) return null;
+  const recent = found.points.slice(0, quietSteps);
+  const refused = sumOf(recent, 'errors') - sumOf(recent, 'failures');
+  if (refused < minRequests) return null;
+  const now = percent(refused, sumOf(recent, 'requests'));
+  const symptom = `${now} of the requests end${withCodes(codes, 4) || ' without a response'}, up from ${percent(usualShare, 1)}`;
+  return { kind: 'refusing', symptom, since: found.since, until: null, weight: refused };
+}
+
+interface Incident {
+  /** Seconds ago. */
+  readonly since: number;
+  readonly until: number;
+  /** The bad steps, newest first. */
+  readonly points: readonly HistoryPoint[];
+}
+
+/** The latest run of bad steps, if it reaches into the last `within` steps. Steps without requests end no run. */
+function incident(
+  history: readonly HistoryPoint[],
+  isBad: (point: HistoryPoint) => boolean,
+  within = quietSteps,
+): Incident | null {
+  const points: HistoryPoint[] = [];
+  let good = 0;
+  for (const [age, point] of history.toReversed().entries()) {
+    if (points.length === 0 ? age >= within : good >= quietSteps) break;
+    if (point.requests === 0) continue;
+    good = isBad(point) ? 0 : good + 1;
+    if (good === 0) points.push(point);
+  }
+  const [newest, oldest] = [points[0], points.at(-1)];
+  if (newest === undefined || oldest === undefined) return null;
+  return { since: oldest.secondsAgo + stepSeconds, until: newest.secondsAgo, points };
+}
+
+/** An incident of the last two steps that has enough requests to mean something. */
+function ongoing(history: readonly HistoryPoint[], isBad: (point: HistoryPoint) => boolean): Incident | null {
+  const found = incident(history, isBad, 2);
+  return found !== null && sumOf(found.points, 'requests') >= minRequests ? found : null;
+}
+
+/** The lowest decile of the steps with requests. It still is the normal value when an incident fills most of the history. */
+function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) => number): number {
+  const values = history
+    .filter(({ requests }) => requests > 0)
+    .map(valueOf)
+    .toSorted((a, b) => a - b);
+  return values[Math.floor(values.length / 10)] ?? 0;
+}
+
+function sumOf(points: readonly HistoryPoint[], column: 'requests' | 'errors' | 'failures'): number {
+  return points.reduce((sum, point) => sum + point[column] * stepSeconds, 0);
+}
+
+/** ` with 503 and 504`: the two most frequent codes of a class. */
+function withCodes(codes: Figures['codes'], hundreds: 4 | 5): string {
+  const frequent = Object.entries(codes)
+    .filter(([code]) => Math.floor(Number(code) / 100) === hundreds)
+    .toSorted((a, b) => b[1] - a[1])
+    .slice(0, 2);
+  return frequent.length === 0 ? '' : ` with ${frequent.map(([code]) => code).join(' and ')}`;
+}
