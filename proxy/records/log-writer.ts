@@ -28,7 +28,10 @@ export interface LogWriterOptions {
 }
 
 /** Memory of a batch to begin with; more is given back when its batch is written. */
-const batchBytes = 64 * 1024;
+const batchBytes = 256 * 1024;
+/** A pipe holds 64 KiB. For a file, larger batches save trips to the thread pool. */
+const pipeBatchBytes = 32 * 1024;
+const fileBatchBytes = 128 * 1024;
 /** UTF-8 of one unit of a string. */
 const maxBytesPerUnit = 3;
 const lineEnd = 10;
@@ -67,7 +70,7 @@ export class LogWriter {
   constructor(options: LogWriterOptions) {
     this.options = options;
     this.flushMs = options.flushMs ?? 100;
-    this.flushLength = options.flushLength ?? 32 * 1024;
+    this.flushLength = options.flushLength ?? (options.place === 'stdout' ? pipeBatchBytes : fileBatchBytes);
     this.maxLength = options.maxLength ?? accessLogLimits.waiting;
     try {
       // Now, because there may be no descriptor left when the first line comes.

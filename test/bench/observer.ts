@@ -36,6 +36,8 @@ const batch = 20_000;
 const batches = 8;
 /** Requests between two turns of the event loop. */
 const perTurn = 100;
+/** Lines that fit into the queue of the access log, with room for another turn. */
+const mostWaiting = 900;
 const mebibyte = 1024 * 1024;
 
 const setups: readonly Setup[] = [
@@ -74,12 +76,19 @@ async function microsOf({ routes, figures, log }: Setup, file: string): Promise<
     { cells: series.thread, arena: new SharedArena(createArena(), () => undefined), log: logTo(() => undefined) },
   );
   const observer = createObserver(series, accessLog.lines, figures ? [counter] : []);
+  const { cells, base } = series.thread;
+  const linesDone = (): number =>
+    (cells[base + threadCell.logLines] ?? 0) + (cells[base + threadCell.logLinesDropped] ?? 0);
   let least = Number.POSITIVE_INFINITY;
   for (let round = 0; round < batches; round++) {
     const before = process.cpuUsage();
     for (let n = 0; n < batch; n++) {
       observer.done(varied(records, round * batch + n));
-      if (n % perTurn === 0) await nextTurn();
+      if (n % perTurn !== 0) continue;
+      await nextTurn();
+      // A write that the scheduler delays must not make the log drop lines.
+      if (log === undefined) continue;
+      while (round * batch + n - linesDone() > mostWaiting) await sleep(1);
     }
     const { user, system } = process.cpuUsage(before);
     least = Math.min(least, (user + system) / batch);
