@@ -1,6 +1,7 @@
 // The rows of the limits page for the console.
 
 import { consoleLimits as most } from '#operator/console/limits.ts';
+import { sampleRows } from './sample-limits.ts';
 
 type Row = readonly [what: string, most: string, setting: string, above: string];
 
@@ -28,5 +29,6 @@ export function consoleRows(size: (bytes: number) => string): Row[] {
       [most.graphRoutes, most.graphPools, most.graphServersOfPool],
       'the rest is not drawn; failing routes and servers come first',
     ),
+    ...sampleRows,
   ];
 }

@@ -29,7 +29,7 @@ export type RequestFilter =
   | { readonly kind: 'client'; readonly network: CidrSet };
 
 export const maxFilterLength = 1_000;
-const maxComparisons = 32;
+export const maxComparisons = 32;
 const maxDepth = 16;
 
 const fieldNames = Object.keys(filterFields) as FilterField[];
