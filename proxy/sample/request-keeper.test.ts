@@ -17,18 +17,18 @@ function startProxy(step = 0) {
   const ask = <T>(question: string, input: unknown): Promise<T[]> =>
     Promise.resolve(keepers.map((keeper) => keeper.answers[question as 'sample'](input as never) as T));
   answerAboutRequests(
-    { fleet: { answersTo: (question, answer) => void answers.set(question, answer) }, threads: { ask } },
+    { fleet: { answersTo: (question, give) => void answers.set(question, give) }, threads: { ask } },
     { counter: ({ name }, read) => void counters.set(name, read) },
   );
+  const answer = (question: string, input: unknown): unknown => answers.get(question)?.(input);
   return {
     clock,
     serve(count: number, record: RequestRecord): void {
       for (let i = 0; i < count; i++) keepers[i % 2]?.done(record);
     },
-    failures: async (kind: string | null = null) =>
-      ((await answers.get('failures')?.({ kind })) as FailuresAnswer).requests,
+    failures: async (kind: string | null = null) => ((await answer('failures', { kind })) as FailuresAnswer).requests,
     sample: async (filter = '', units: string[] | null = null) =>
-      (await answers.get('sample')?.({ filter, units })) as SampleAnswer,
+      (await answer('sample', { filter, units })) as SampleAnswer,
     counter: (name: string) => counters.get(`easegress_proxy_sample_${name}_total`)?.(),
   };
 }

@@ -118,11 +118,11 @@ describe('explanations', () => {
   });
 
   it.each([
-    ['a.test/gone', 'pipeline', 503, '/gone', 'a.test'],
-    ['a.test/else', 'route', 404, '/else', 'a.test'],
-    ['c.test', 'host', 404, '/', 'c.test'],
-  ])('end where the request for %s ends', async (url, layer, status, target, host) => {
-    const [answer] = (await why({ url })).answers;
+    ['a.test', '/gone', 'pipeline', 503],
+    ['a.test', '/else', 'route', 404],
+    ['c.test', '/', 'host', 404],
+  ])('end where the request for %s%s ends', async (host, target, layer, status) => {
+    const [answer] = (await why({ url: `${host}${target}` })).answers;
     expect(answer).toMatchObject({ isServed: false, status });
     expect(answer?.steps.at(-1)).toMatchObject({ layer, isOk: false });
     expect((await world.get(port, target, host)).status).toBe(status);
