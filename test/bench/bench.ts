@@ -27,6 +27,7 @@ import { rows, type Row } from './rows.ts';
 import { measureScrape } from './scrape.ts';
 import { renderSections, verdictLines } from './table.ts';
 import { versionsOf } from './versions.ts';
+import { measureTracing } from './tracing.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -48,6 +49,7 @@ const seconds = Number(values.seconds ?? (short ? 1 : 3));
 const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string; passed: boolean }>>> = {
   functions: (dir) => measureFunctions(dir, rounds, seconds),
   observer: (dir) => measureObserver(dir, short ? looseFactor : 1),
+  tracing: () => measureTracing(short ? looseFactor : 1),
   scrape: (dir) => measureScrape(dir, short ? 1 : rounds, short ? looseFactor : 1),
 };
 const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', ...Object.keys(ownTables)];

@@ -1,0 +1,117 @@
+// What tracing costs a request, in CPU of this process: the headers, the decision, and for sampled requests the spans with
+// their export by OTLP to a server in this process. The least of several batches, less that of the same loop without
+// tracing, because the machine is noisy.
+
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import type { TracingContent } from '#proxy/contract/tracing.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import { logTo } from '#proxy/process/log.ts';
+import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
+import { Tracing } from '#proxy/tracing/tracing.ts';
+import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
+import { measuredOn } from '#test/support/figures.ts';
+import { serveLocally } from '#test/support/spans.ts';
+import { requestTo } from '#test/support/traffic.ts';
+
+interface Setup {
+  readonly title: string;
+  readonly settings: TracingContent | null;
+  /** Clients send `traceparent`, and have sampled 1 % of their traces. */
+  readonly hasParent?: true;
+  /** Microseconds. */
+  readonly bar?: number;
+}
+
+const setups: readonly Setup[] = [
+  { title: 'off', settings: null, bar: 0.05 },
+  { title: '1 % sampled', settings: { sampleRate: 0.01 }, bar: 0.7 },
+  { title: '1 % sampled by clients', settings: { sampleRate: 0.01 }, hasParent: true },
+  {
+    title: '1 % sampled, slow and failed requests kept',
+    settings: { sampleRate: 0.01, keepFailed: true, keepSlowerThan: 1000 },
+  },
+  { title: 'all sampled', settings: { sampleRate: 1 } },
+];
+
+const batches = 10;
+/** Requests between two turns of the event loop. */
+const perTurn = 50;
+const names = ['Host', 'User-Agent', 'Accept', 'Accept-Encoding', 'Accept-Language', 'Cookie', 'Referer', 'Origin'];
+const values = names.map((name) => `value of ${name}`);
+const parents = ['00', '01'].map((flags) => `00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-${flags}`);
+const match = { owner: null, path: null };
+
+/** `slack` multiplies the bars, for a machine that is not quiet. */
+export async function measureTracing(slack = 1): Promise<{ text: string; passed: boolean }> {
+  keepRequestsYoung();
+  using collector = await serveLocally((request, response) => request.resume().on('end', () => response.end()));
+  const lines = [`Measured on ${measuredOn()}.`, '', '| tracing | bar | CPU per request | |', '|---|---|---|---|'];
+  let passed = true;
+  for (const setup of setups) {
+    const micros = await costOf(setup, `http://127.0.0.1:${collector.port}`);
+    const bar = (setup.bar ?? Number.POSITIVE_INFINITY) * slack;
+    const [limit, verdict] =
+      setup.bar === undefined ? ['', ''] : [`≤ ${bar.toFixed(2)} µs`, micros <= bar ? 'PASS' : 'FAIL'];
+    passed &&= micros <= bar;
+    lines.push(`| ${setup.title} | ${limit} | ${micros.toFixed(2)} µs | ${verdict} |`);
+  }
+  return { text: lines.join('\n'), passed };
+}
+
+async function costOf(setup: Setup, url: string): Promise<number> {
+  const { settings } = setup;
+  const spans = { sent: 0, dropped: 0 };
+  const collectors = [{ protocol: 'http/protobuf', url, headers: {}, gzip: false } as const];
+  const tracing = new Tracing(
+    settings === null ? undefined : { ...settings, collectors, tracesAll: true, instance: 'bench' },
+    {
+      outbound: new Outbound(allowAll),
+      log: logTo(() => undefined),
+      counted(sent, dropped) {
+        spans.sent += sent;
+        spans.dropped += dropped;
+      },
+    },
+  );
+  let [bare, traced] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+  for (let round = 0; round < batches; round++) {
+    bare = Math.min(bare, await microsOf(setup, null));
+    traced = Math.min(traced, await microsOf(setup, tracing));
+  }
+  await tracing.close();
+  if (spans.dropped > 0 || spans.sent > 0 !== (settings !== null)) {
+    throw new Error(
+      `${setup.title}: ${spans.sent} spans were sent and ${spans.dropped} dropped, so the cost would be wrong`,
+    );
+  }
+  return Math.max(0, traced - bare);
+}
+
+/** Makes the calls that the request path and a Proxy filter make. */
+async function microsOf({ settings, hasParent }: Setup, tracing: Tracing | null): Promise<number> {
+  const requests = settings?.sampleRate === 1 ? 2000 : 100_000;
+  const record = requestTo('site');
+  const { method, target, upstreams, traces } = record;
+  const [note, steps] = [upstreams[0], traces[0]?.steps ?? []];
+  const before = process.cpuUsage();
+  for (let n = 0; n < requests; n++) {
+    const headers = new HeaderList([...names], [...values]);
+    // As the forwarding headers do, this makes the lists grow.
+    headers.append('X-Forwarded-For', '192.0.2.1');
+    if (hasParent) headers.append('traceparent', parents[n % 100 === 0 ? 1 : 0] ?? '');
+    record.requestHeaders = headers;
+    const trace = tracing?.begin(headers, match) ?? null;
+    if (trace !== null) {
+      const spanId = trace.passOn(headers);
+      if (trace.mayBeKept && note !== undefined) {
+        trace.attempted({ note, spanId, spanName: '', method, target, endedAt: performance.now(), steps, step: 0 });
+      }
+      tracing?.end(trace, record);
+    }
+    if (n % perTurn === 0) await nextTurn();
+  }
+  await sleep(20);
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / requests;
+}
