@@ -1,6 +1,7 @@
 // Encodes JSON lines of the access log as an OTLP request. It is loaded with the first batch, and OpenTelemetry's
 // packages with it.
 
+import { isUtf8 } from 'node:buffer';
 import { JsonLogsSerializer, ProtobufLogsSerializer } from '@opentelemetry/otlp-transformer';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import type { LogExport, QueuedLine } from './access-log-export.ts';
@@ -25,7 +26,8 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   const hrTimeObserved = hrTimeOf(Date.now());
   const records = batch.map(({ json, isSampled }): LogRecord => {
     // formatJson has written it.
-    const { timestamp, trace_id: traceId, span_id: spanId = '', ...attributes } = JSON.parse(json) as Line;
+    const line = JSON.parse(json, json.includes('\\u00') ? asUtf8 : undefined) as Line;
+    const { timestamp, trace_id: traceId, span_id: spanId = '', ...attributes } = line;
     const status = attributes['http.response.status_code'];
     return {
       hrTime: hrTimeOf(Date.parse(timestamp)),
@@ -43,6 +45,13 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   const body = serializer.serializeRequest(records);
   if (body === undefined) throw new Error('the log records could not be encoded');
   return body;
+}
+
+/** Headers have one character for each byte. Those that are UTF-8 get their real characters. */
+function asUtf8(_: string, value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  const bytes = Buffer.from(value, 'latin1');
+  return isUtf8(bytes) && bytes.toString('latin1') === value ? bytes.toString() : value;
 }
 
 /** OTLP has no times before 1970. */

@@ -3,6 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
+import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { at, helm, chartFolder, render, renderText, type Values } from '#test/support/chart.ts';
 import { proxyTracingOf } from '#proxy/tracing-settings.ts';
@@ -88,6 +89,23 @@ describe('a rendering with the defaults', () => {
     expect(rendering.workload('proxy').object.kind).toBe('DaemonSet');
     expect(rendering.field('Service', '-proxy', 'spec.type')).toBe('ClusterIP');
     expect(rendering.workload('operator').args).toContain('--publish-node-addresses');
+  });
+
+  it('passes the settings of the access log in a form that proxies read', async () => {
+    const fields = { cluster: 'prod', tenant: '{{ReqHeader.X-Tenant}}' };
+    const proxy = {
+      accessLogFields: fields,
+      accessLogSampleRate: 0,
+      accessLogKeepStatuses: [429],
+      accessLogKeepSlowerThan: '1s',
+      accessLogOtlp: 'http://collector:4317',
+    };
+    const flags = (await render({ proxy })).workload('proxy').args.filter((arg) => arg.startsWith('--access-log'));
+    expect(accessLogSettings(readProxySettings(flags, {})).accessLogTuning).toMatchObject({
+      defaults: { fields, sampleRate: 0, keepStatuses: [{ from: 429, to: 429 }], keepSlowerThan: 1000 },
+      otlp: { collector: { protocol: 'grpc' } },
+    });
+    await expect(render({ proxy: { accessLogFields: fields, accessLogTemplate: 'a' } })).rejects.toThrow('no effect');
   });
 
   it('gives proxies no token but the one for the operator', async () => {

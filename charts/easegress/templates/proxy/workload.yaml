@@ -89,6 +89,9 @@ spec:
             - {{ print "--access-log-template=" . | quote }}
             {{- end }}
             {{- with $proxy.accessLogFields }}
+            {{- if and (or $proxy.accessLogTemplate (eq (toString $proxy.accessLogFormat) "text")) (not $proxy.accessLogOtlp) }}
+            {{- fail "proxy.accessLogFields has no effect on text lines; put the variables into proxy.accessLogTemplate, or use JSON lines" }}
+            {{- end }}
             {{- $pairs := list }}
             {{- range $name, $template := . }}
             {{- $pairs = append $pairs (print $name "=" (toString $template)) }}
