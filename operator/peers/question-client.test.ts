@@ -130,13 +130,29 @@ describe('askFleet', () => {
     const asked = addProxy(await replica('127.0.0.11'), 'silent', () => undefined);
     const result = ask('q', null);
     await until('the silent proxy was asked', () => asked.length === 1);
-    clock.advance(2_000);
+    clock.advance(5_000);
     expect(values(await result)).toEqual({ a: 1 });
     expect(reasons(await result)).toEqual([
-      'proxy silent: the proxy did not answer within 2000 ms',
+      'proxy silent: the proxy did not answer within 5000 ms',
       `the operator replica at 127.0.0.12:${port}: it has an older version; upgrade it`,
       `the operator replica at 127.0.0.13:${port}: connect ECONNREFUSED 127.0.0.13:${port}`,
     ]);
+  });
+
+  it('waits less for a proxy that hangs, until it answers again', async () => {
+    await using run = new AsyncDisposableStack();
+    const { clock, own, ask } = await world(run);
+    const asked = addProxy(own, 'a', (input) => (input === 'awake' ? 1 : undefined));
+    const waitedFor = async (input: string, ms: number): Promise<string[]> => {
+      const result = ask('q', input);
+      await until('it was asked', () => asked.includes(input));
+      clock.advance(ms);
+      return reasons(await result);
+    };
+    expect(await waitedFor('first', 5_000)).toEqual([expect.stringContaining('5000 ms')]);
+    expect(await waitedFor('second', 1_000)).toEqual([expect.stringContaining('1000 ms')]);
+    await ask('q', 'awake');
+    expect(await waitedFor('third', 5_000)).toEqual([expect.stringContaining('5000 ms')]);
   });
 
   it('needs the token of a replica', async () => {

@@ -42,8 +42,10 @@ export interface FleetAnswers<T = unknown> {
 /** Never rejects. Callers that share a result get the same object and must not change it. Values are unvalidated JSON. */
 export type AskFleet = (question: string, input: unknown) => Promise<FleetAnswers>;
 
-/** How long a proxy may take. */
-export const fleetAnswerMs = 2_000;
+/** How long a proxy may take. People ask most when proxies are overloaded, so it is generous. */
+export const fleetAnswerMs = 5_000;
+/** A proxy that has missed that limit gets a shorter one for a while, so that it cannot stall every page. */
+const hanging = { answerMs: 1_000, forMs: 30_000 };
 const shareMs = 1_000;
 /** Different questions that are running or shared. */
 const maxShared = 1_024;
@@ -52,6 +54,8 @@ const maxPerProxy = mostQuestions - 4;
 
 interface Lane {
   running: number;
+  /** Until when the shorter time limit applies. */
+  hangsUntil: number;
   readonly waiting: Set<() => void>;
 }
 
@@ -103,14 +107,18 @@ export class FleetQuestions {
     const { id, identity, build, minor } = session;
     const protocol = `${protocolVersion.major}.${minor}`;
     const proxy = { proxy: session.proxy || identity.name, session: id, replica: '', build, protocol };
-    const lane = this.lanes.get(session) ?? { running: 0, waiting: new Set() };
+    const lane = this.lanes.get(session) ?? { running: 0, hangsUntil: -Infinity, waiting: new Set() };
     this.lanes.set(session, lane);
-    const deadline = this.clock.now() + fleetAnswerMs;
-    if (!(await this.enter(lane))) return failedAt(proxy, 'the proxy is busy with other questions');
+    const limit = this.clock.now() < lane.hangsUntil ? hanging.answerMs : fleetAnswerMs;
+    const deadline = this.clock.now() + limit;
+    const { late } = session.questions;
+    if (!(await this.enter(lane, limit))) return failedAt(proxy, 'the proxy is busy with other questions');
     try {
       const value = await session.questions.ask(question, input, Math.max(1, Math.ceil(deadline - this.clock.now())));
+      lane.hangsUntil = -Infinity;
       return { answers: [{ ...proxy, value }], missing: [] };
     } catch (error) {
+      if (limit === fleetAnswerMs && session.questions.late > late) lane.hangsUntil = this.clock.now() + hanging.forMs;
       return failedAt(proxy, error instanceof Error ? error.message : String(error));
     } finally {
       // The place goes straight to the next in line.
@@ -121,7 +129,7 @@ export class FleetQuestions {
   }
 
   /** Resolves with false if the proxy has no room within the time limit. */
-  private enter(lane: Lane): Promise<boolean> {
+  private enter(lane: Lane, limit: number): Promise<boolean> {
     if (lane.running < maxPerProxy) {
       lane.running++;
       return Promise.resolve(true);
@@ -133,7 +141,7 @@ export class FleetQuestions {
       resolve(entered);
     };
     const admit = (): void => settle(true);
-    const cancel = this.clock.timer(fleetAnswerMs, () => settle(false));
+    const cancel = this.clock.timer(limit, () => settle(false));
     lane.waiting.add(admit);
     return promise;
   }

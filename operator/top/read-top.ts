@@ -1,12 +1,12 @@
 // Builds the page /debug/top from the figures of the whole fleet, the live states and the status of objects.
 
 import { sumFigures, type Figures, type Rate } from '#operator/figures/figures.ts';
-import type { AskFleet } from '#operator/publish/ask-fleet.ts';
+import type { AskFleet, MissingAnswer } from '#operator/publish/ask-fleet.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import type { StatesPage } from '#proxy/contract/live-state.ts';
-import { stepSeconds } from '#proxy/contract/traffic.ts';
+import { stepSeconds, trafficQuestion } from '#proxy/contract/traffic.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { faultIn } from './fault.ts';
@@ -28,13 +28,20 @@ export interface TopSources {
 const maxBroken = 5;
 
 export async function readTop(sources: TopSources, input: unknown): Promise<TopPage | { readonly error: string }> {
-  const { askFleet, compiler, store, statuses, changes } = sources;
+  const { compiler, store, statuses, changes } = sources;
   const { data: query } = topQuery.safeParse(input);
   if (query === undefined) return { error: 'the query is invalid; use the `easegress top` of this version' };
   const units = compiler.units();
   const matches = matcherOf(query);
   if (matches !== null && !store.list().some(matches)) return { error: notFound(query, store.list()) };
   const scope = matches === null ? null : scopeOf(units, matches);
+  // A proxy that is missing from any of the figures may hide a problem.
+  const unanswered: MissingAnswer[] = [];
+  const askFleet: AskFleet = async (question, given) => {
+    const result = await sources.askFleet(question, given);
+    if (question === trafficQuestion) unanswered.push(...result.missing);
+    return result;
+  };
   const faultOf = (unit: string): string => {
     const object = objectOf(units, unit);
     return object === null ? '' : faultIn(statuses.all.get(keyOf(object))?.conditions);
@@ -50,7 +57,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
   const broken = [...statuses.all.values()].filter(
     (status) => faultIn(status.conditions) !== '' && matches?.(status.object) !== false,
   );
-  const missing = new Map([...listeners.missing, ...table.missing].map(({ who, reason }) => [who, { who, reason }]));
+  const missing = new Map([...listeners.missing, ...unanswered].map(({ who, reason }) => [who, { who, reason }]));
   return {
     proxies: listeners.proxies,
     missing: [...missing.values()],

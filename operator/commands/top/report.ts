@@ -43,13 +43,14 @@ export function summaryLines({ proxies, missing, isPartial, total }: TopPage, no
   return [{ text: parts.join('   '), style: 'bold' }, ...gaps.map((text) => labelled('MISSING', text, 'red'))];
 }
 
-export function problemLines({ proxies, problems, live, broken }: TopPage, now: number): Line[] {
+export function problemLines({ proxies, missing, problems, live, broken }: TopPage, now: number): Line[] {
   const states = stateLines({ ...live, truncated: false }, now);
   const untold = broken.objects.filter(({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)));
   const count = broken.count - (broken.objects.length - untold.length);
   const objects = untold.map(({ object, message }) => `${titleOf(object)}: ${message}`);
   const rest = 'are listed by `easegress status`';
-  const none: Line[] = proxies === 0 ? [] : [{ text: 'No route fails, and none has become slower.', style: 'green' }];
+  const where = missing.length === 0 ? '' : ' on the proxies that answered';
+  const none: Line[] = proxies === 0 ? [] : [{ text: `No route fails or has become slower${where}.`, style: 'green' }];
   return [
     ...(problems.length === 0 ? none : problems.flatMap((problem) => linesOf(problem, now))),
     ...shortened(states, states.length, 'are listed by `easegress status --debug`').map((text) =>
