@@ -209,7 +209,7 @@ operator:
   pushPort: 9443
   # Port of /healthz, /readyz and /metrics.
   adminPort: 9091
-  # Port of /debug on loopback, for kubectl port-forward. 0: off.
+  # Port of /debug on loopback, for easegress top and kubectl port-forward. 0: off.
   debugPort: 0
   # Log level: error, warn, info or debug.
   logLevel: info

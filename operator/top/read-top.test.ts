@@ -145,6 +145,13 @@ describe('top', () => {
     expect(await problems()).toMatchObject([{ kind: 'slower', symptom, since: about(600), cause: { text } }]);
   });
 
+  it('still sees a slowdown that is older than the history', async () => {
+    const { run, problems } = gateway();
+    run(60);
+    run(17, (to) => call(to, { durationMs: 400 }));
+    expect(await problems()).toMatchObject([{ kind: 'slower', since: 900 }]);
+  });
+
   it('shows a route that has always been slow', async () => {
     const { run, problems } = gateway();
     run(2, (to) => call(to, { durationMs: 3_000 }));

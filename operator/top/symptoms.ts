@@ -49,17 +49,29 @@ function recovered({ history }: Figures): Symptom | null {
   return { kind: 'recovered', symptom, since: last.since, until: last.until, weight: failures };
 }
 
-function slowerThanUsual({ history, latency }: Figures): Symptom | null {
-  const usualMs = usual(history, ({ meanMs }) => meanMs ?? 0);
+function slowerThanUsual(route: Figures): Symptom | null {
+  const { history, latency } = route;
+  const usualMs = Math.min(
+    usual(history, ({ meanMs }) => meanMs ?? 0),
+    meanBeforeHistory(route),
+  );
   const limit = Math.max(usualMs * slower.factor, usualMs + slower.byMs);
   const found = ongoing(history, ({ meanMs }) => (meanMs ?? 0) >= limit);
   if (found === null) return null;
   const recent = found.points.slice(0, quietSteps);
   const requests = sumOf(recent, 'requests');
-  const meanMs = recent.reduce((sum, point) => sum + (point.meanMs ?? 0) * point.requests * stepSeconds, 0) / requests;
+  const meanMs = timeOf(recent) / requests;
   const tail = latency === null ? '' : ` (p99 ${duration(latency.p99)})`;
   const symptom = `requests take ${duration(meanMs)} on average${tail}, up from ${duration(usualMs)}`;
   return { kind: 'slower', symptom, since: found.since, until: null, weight: requests * (meanMs - usualMs) };
+}
+
+/** Reveals a slowdown that is older than the history. Infinity if there were too few requests before it. */
+function meanBeforeHistory({ history, totals }: Figures): number {
+  const requests = totals.requests - sumOf(history, 'requests');
+  // The history is rounded, so a small difference means nothing.
+  if (requests < Math.max(100, totals.requests / 4)) return Infinity;
+  return Math.max(0, totals.durationMs - timeOf(history)) / requests;
 }
 
 function slow({ rates: { m1 }, history, latency }: Figures): Symptom | null {
@@ -123,6 +135,11 @@ function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) 
     .map(valueOf)
     .toSorted((a, b) => a - b);
   return values[Math.floor(values.length / 10)] ?? 0;
+}
+
+/** Milliseconds of all requests together. */
+function timeOf(points: readonly HistoryPoint[]): number {
+  return points.reduce((sum, { meanMs, requests }) => sum + (meanMs ?? 0) * requests * stepSeconds, 0);
 }
 
 function sumOf(points: readonly HistoryPoint[], column: 'requests' | 'errors' | 'failures'): number {

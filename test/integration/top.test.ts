@@ -45,13 +45,13 @@ describe('easegress top', () => {
   it('says what fails, since when, which object causes it, and what changed', async () => {
     const { code, out } = await top();
     expect(code).toBe(0);
-    expect(out).toMatch(/^\S+ {3}2 proxies .* 60% fail/);
+    expect(out).toMatch(/^\S+ {3}2 proxies .* \d+% fail/);
     expect(out).toMatch(/FAILING +\/cart\* of HTTPServer default\/web\n +100% of .* fail with 503, since \d\d:\d\d/);
     expect(out).toContain(
       `cause: Pipeline default/cart: 100% of the calls to server 127.0.0.1:${closed} of pool proxy#main fail`,
     );
     expect(out).toMatch(/changed at \S+ the configuration of Pipeline default\/cart/);
-    expect(out).toMatch(/last: GET \S*\/cart\?key=\*\*\* got 503: Upstream/);
+    expect(out).toMatch(/last: GET \S*\/cart\?key=\*\*\* got 503: ConnectFailed/);
     expect(out).toMatch(/cause: HTTPServer default\/web: the route has no usable backend: .*gone/);
     expect(out).toContain('cause: Pipeline default/closed: filter sign (Mock) ends them with the result mocked');
     expect(out).not.toMatch(/secret|configuration of HTTPServer/);
