@@ -111,6 +111,14 @@ const alerts: readonly Alert[] = [
     description: `${aboutPod} cannot write its access log fast enough. Check the disk, or the program that reads the log.`,
   },
   {
+    alert: 'EasegressSpansDropping',
+    expr: `max by (${pod}) (rate(easegress_spans_dropped_total{}[5m])) > 0`,
+    for: '10m',
+    severity: 'warning',
+    summary: 'A proxy drops spans, so traces are incomplete.',
+    description: `Check that ${aboutPod} reaches the collector, or lower the sample rate.`,
+  },
+  {
     alert: 'EasegressMetricsIncomplete',
     expr: `max by (${pod}) (easegress_metrics_names_refused{}) > 0`,
     for: '15m',

@@ -254,10 +254,11 @@ const fleet: Dashboard = {
         },
         {
           title: 'Losses',
-          description: 'Lines of the access log that were dropped, and data threads that crashed.',
+          description: 'Spans and lines of the access log that were dropped, and data threads that crashed.',
           unit: 'ops',
           queries: {
             'log lines': rate('easegress_access_log_lines_dropped_total'),
+            spans: rate('easegress_spans_dropped_total'),
             threads: rate('easegress_proxy_thread_restarts_total'),
           },
         },

@@ -93,7 +93,8 @@ function panelModel(panel: Panel): object {
     timeseries: { legend: { displayMode: 'list', placement: 'bottom' }, tooltip: { mode: 'multi', sort: 'desc' } },
   }[type ?? 'timeseries'];
   // A bar gauge hides the name of a single series unless it has a display name.
-  const name = type === 'bargauge' ? { displayName: '${__series.name}' } : {};
+  const displayName = Object.keys(queries)[0]?.replaceAll(/\{\{(\w+)\}\}/g, '$${__field.labels.$1}');
+  const name = type === 'bargauge' ? { displayName } : {};
   const fieldConfig = { defaults: { unit, min: 0, noValue: 'none', ...look, ...name }, overrides: [] };
   return { type: type ?? 'timeseries', title, description, datasource, targets, fieldConfig, options };
 }

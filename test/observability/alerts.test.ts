@@ -38,6 +38,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressProxyShedding: { 'easegress_shed_total{what="request"}': ['0+10', '5+0'] },
   EasegressThreadCrashed: { easegress_proxy_thread_restarts_total: ['0+0x24 1+0x5', '1+0'] },
   EasegressAccessLogDropping: { easegress_access_log_lines_dropped_total: ['0+1', '9+0'] },
+  EasegressSpansDropping: { easegress_spans_dropped_total: ['0+1', '9+0'] },
   EasegressMetricsIncomplete: { easegress_metrics_names_refused: flag },
   EasegressConfigurationRejected: { easegress_proxy_rejected_units: flag },
   EasegressProxyStale: { easegress_proxy_stale: flag },

@@ -72,6 +72,13 @@ groups:
         annotations:
           summary: "A proxy drops lines of its access log."
           description: "{{ or $labels.pod $labels.instance }} cannot write its access log fast enough. Check the disk, or the program that reads the log."
+      - alert: EasegressSpansDropping
+        expr: max by (namespace, pod, instance) (rate(easegress_spans_dropped_total{namespace="NAMESPACE"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A proxy drops spans, so traces are incomplete."
+          description: "Check that {{ or $labels.pod $labels.instance }} reaches the collector, or lower the sample rate."
       - alert: EasegressMetricsIncomplete
         expr: max by (namespace, pod, instance) (easegress_metrics_names_refused{namespace="NAMESPACE"}) > 0
         for: 15m

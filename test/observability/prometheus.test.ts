@@ -1,0 +1,170 @@
+// A real Prometheus scrapes a gateway with healthy and failing routes, and an operator on a real API server.
+// Every query of the dashboards must then return data, and every metric of the alerts must exist.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
+import { installCrds, startApiServer } from '#test/support/api-server.ts';
+import { ClusterFleet } from '#test/support/cluster-fleet.ts';
+import { until } from '#test/support/fleet.ts';
+import { manifest, mock, object, pipeline, proxying, route, server } from '#test/support/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { serve } from '#test/support/replicas.ts';
+import { inline } from '#test/support/tls-manifests.ts';
+import { startWorld, type World } from '#test/support/world.ts';
+import { monitoringFolder, prometheusProgram, startPrometheus, type Prometheus } from './prometheus-server.ts';
+
+const stack = new AsyncDisposableStack();
+/** Objects and filters cannot have such a name, but a proxy can. */
+const hostile = 'a"} 1\n# EOF\\ <b>ü\u{1F600}';
+const traceId = '0af7651916cd43dd8448eb211c80319c';
+let prometheus: Prometheus;
+let world: World;
+
+beforeAll(async () => {
+  const [port, inner, secure, closed] = [
+    await reservePort(),
+    await reservePort(),
+    await reservePort(),
+    await reservePort(),
+  ];
+  const paths = ['ok', 'dead', 'breaker', 'ejected', 'limited'].map((name) => route(`/${name}`, name));
+  const tracing = { serviceName: 'web', exporter: { zipkin: { endpoint: `http://127.0.0.1:${closed}/api/v2/spans` } } };
+  const servers = [inner, closed].map((each) => ({ url: `http://127.0.0.1:${each}` }));
+  const limit = { policies: [{ name: 'one', limitForPeriod: 1, limitRefreshPeriod: '1m', timeoutDuration: '0s' }] };
+  const objects = manifest(
+    server('web', port, paths, { tracing }),
+    server('origin', inner, [route('/', 'hello')]),
+    server('secure', secure, [route('/', 'hello')], inline(selfMadeCertificate(Date.now()))),
+    mock('hello', 'hello'),
+    proxying('ok', inner),
+    proxying('dead', closed),
+    proxying('ejected', inner, { servers, outlierDetection: { consecutiveFailures: 1 } }),
+    proxying('checked', inner, { servers, healthCheck: { uri: '/', interval: '1s', fails: 1 } }),
+    object('HTTPServer', 'checked', {
+      address: '127.0.0.1',
+      port,
+      rules: [{ host: 'checked.test', paths: [route('/', 'checked')] }],
+    }),
+    pipeline(
+      'breaker',
+      [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: servers.slice(1), circuitBreakerPolicy: 'fuse' }] }],
+      {
+        resilience: [{ name: 'fuse', kind: 'CircuitBreaker', slidingWindowSize: 1, waitDurationInOpenState: '10m' }],
+      },
+    ),
+    pipeline('limited', [
+      { name: 'limit', kind: 'RateLimiter', ...limit, defaultPolicyRef: 'one', urls: [{ url: { prefix: '/' } }] },
+    ]),
+  );
+  const flags = { 'easegress-metrics': 'true', name: hostile };
+  world = stack.use(await startWorld({ manifests: { 'all.yaml': objects }, threads: 2, flags }));
+  const findings = [...world.control.statuses.all.values()].flatMap(({ diagnostics }) => diagnostics);
+  const fault = findings.find(({ severity }) => severity === 'error');
+  if (fault !== undefined) throw new Error(fault.message);
+  const api = stack.use(await startApiServer());
+  await installCrds(api.access.kubeconfig);
+  const cluster = stack.use(await ClusterFleet.create(api.access.kubeconfig, 1));
+  const operator = await cluster.startOperator(1);
+  await serve(cluster, 'hello');
+  prometheus = stack.use(await startPrometheus({ proxy: [world.proxy().admin.port], operator: [operator.adminPort] }));
+
+  const stop = new AbortController();
+  const traffic = (async () => {
+    while (!stop.signal.aborted) {
+      for (const { pathPrefix } of paths) await world.get(port, String(pathPrefix));
+      await world.ask(
+        port,
+        `GET /ok HTTP/1.1\r\nHost: a\r\nConnection: close\r\ntraceparent: 00-${traceId}-b7ad6b7169203331-01\r\n\r\n`,
+      );
+      await fetch(`http://127.0.0.1:${secure}/`).catch(() => 'not TLS, so the handshake fails');
+      await sleep(200);
+    }
+  })();
+  stack.defer(() => (stop.abort(), traffic));
+  const scrapedOften = 'count_over_time(easegress_metrics_failed_total[1m]) >= 3';
+  const isScraped = async (): Promise<boolean> => (await prometheus.query(scrapedOften).catch(() => [])).length === 2;
+  await until('both targets were scraped three times', isScraped, 90);
+}, 300_000);
+afterAll(() => stack.disposeAsync());
+
+interface Model {
+  readonly templating: { readonly list: readonly { readonly type: string; readonly query: string }[] };
+  readonly panels: readonly { title: string; targets?: readonly { expr: string; legendFormat: string }[] }[];
+}
+
+/** As Grafana fills in the variables when all values are selected. */
+function filled(query: string): string {
+  return query.replaceAll('$__rate_interval', '1m').replaceAll(/\$\w+/g, '.*');
+}
+
+/** They only return what is above zero, and causing it takes an overload. Their series must exist all the same. */
+const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}']);
+
+describe.each(readdirSync(monitoringFolder).filter((name) => name.endsWith('.json')))('dashboard %s', (name) => {
+  const { templating, panels } = JSON.parse(readFileSync(path.join(monitoringFolder, name), 'utf8')) as Model;
+
+  it('has data in every query, with the labels of its legend', async () => {
+    const empty: string[] = [];
+    for (const { title, targets = [] } of panels) {
+      for (const { expr, legendFormat } of targets) {
+        const found = await prometheus.query(
+          filled(onlyUnderOverload.has(legendFormat) ? expr.replace(/ > 0$/, '') : expr),
+        );
+        const labels = legendFormat.match(/(?<=\{\{)\w+/g) ?? [];
+        const hasData = found.some(
+          ({ metric, value }) => value[1] !== 'NaN' && labels.every((label) => label in metric),
+        );
+        if (!hasData) empty.push(`${title}: ${legendFormat}`);
+      }
+    }
+    expect(empty).toEqual([]);
+  });
+
+  it('finds both processes for its variables', async () => {
+    for (const { query } of templating.list.filter(({ type }) => type === 'query'))
+      expect(await prometheus.query(filled(/^label_values\((.*), \w+\)$/.exec(query)?.[1] ?? ''))).toHaveLength(2);
+  });
+});
+
+describe('Prometheus', () => {
+  it('evaluates every alert on metrics that exist, and notices the failing routes', async () => {
+    type Rules = { groups: { rules: { name: string; query: string; health: string; state: string }[] }[] };
+    const rules = async () => (await prometheus.api<Rules>('rules')).groups[0]?.rules ?? [];
+    const active = async () => (await rules()).filter(({ state }) => state !== 'inactive').map(({ name }) => name);
+    const expected = ['EasegressRouteFailing', 'EasegressUpstreamFailing', 'EasegressBreakerOpen'];
+    await expect.poll(active, { timeout: 60_000, interval: 500 }).toEqual(expect.arrayContaining(expected));
+    expect((await rules()).filter(({ health }) => health !== 'ok')).toEqual([]);
+    const known = await prometheus.api<string[]>('label/__name__/values');
+    const named = (await rules()).flatMap(({ query }) => query.match(/easegress_\w+/g) ?? []);
+    expect(named.filter((name) => !known.includes(name))).toEqual([]);
+  });
+
+  it('stores the trace of a request as an exemplar of its route and its upstream', async () => {
+    for (const family of ['route', 'upstream']) {
+      const query = `easegress_${family}_request_duration_seconds_bucket`;
+      expect(JSON.stringify(await prometheus.api('query_exemplars', { query }))).toContain(`{"trace_id":"${traceId}"}`);
+    }
+  });
+
+  it('reads a hostile label as it was written, and the names of Easegress', async () => {
+    const [web] = await prometheus.query('httpserver_total_requests{httpServerName="web",backend="ok"}');
+    expect(web?.metric['instanceName']).toBe(hostile);
+    expect(await prometheus.query('httpserver_p99{httpServerName="web"} > 0')).toHaveLength(1);
+  });
+
+  it('gets the same series in both formats, and no family twice', async () => {
+    const { metrics } = world.proxy();
+    const [plain, open] = [await metrics.render('prometheus'), await metrics.render('openmetrics')];
+    const names = (page: string): string[] => [...new Set(page.match(/^\w+/gm))];
+    expect(names(open)).toEqual(names(plain));
+    const families: string[] = open.match(/(?<=^# TYPE )\S+/gm) ?? [];
+    expect(families.filter((family, index) => families.indexOf(family) !== index)).toEqual([]);
+    const lint = spawnSync(prometheusProgram('promtool'), ['check', 'metrics'], { input: plain, encoding: 'utf8' });
+    // The names of Easegress do not follow the conventions.
+    expect((lint.stdout + lint.stderr).split('\n').filter((line) => !/^(httpserver_|proxy_|$)/.test(line))).toEqual([]);
+  });
+});
