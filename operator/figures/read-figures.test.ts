@@ -13,7 +13,7 @@ import type { AskFleet } from '#operator/publish/ask-fleet.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { requestTo } from '#test/support/traffic.ts';
 import { sumFigures, type Figures } from './figures.ts';
-import { readGraph } from './graph.ts';
+import { edgesOf } from './graph.ts';
 import { readFigures } from './read-figures.ts';
 
 const listener = 'listener/default/*:80';
@@ -226,8 +226,7 @@ describe('lists', () => {
     const fleet = fleetOf();
     fleet.send(requestTo('a'), 60);
     fleet.send(requestTo('a', { listener: 'listener/tls', owner: 'owner/tls' }), 120);
-    fleet.send(requestTo('b'), 150);
-    const { edges } = await readGraph(fleet.askFleet, { limit: 1 });
+    const edges = edgesOf((await fleet.read({ kinds: ['listener', 'route', 'pipeline', 'pool', 'endpoint'] })).rows);
     const pool = 'upstream/default/a/proxy/main';
     expect(edges.map(({ from, to, rates }) => `${from} ${to} ${rates.m1.requests}`).toSorted()).toEqual([
       `${listener} ${routeOf('a')} 1`,

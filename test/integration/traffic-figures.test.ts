@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readGraph } from '#operator/figures/graph.ts';
+import { edgesOf } from '#operator/figures/graph.ts';
 import { readFigures } from '#operator/figures/read-figures.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/manifests.ts';
@@ -38,7 +38,8 @@ it('merges the figures of two proxies from the listener to the server', async ()
   expect(shop?.latency?.p50).toBeGreaterThan(0);
   expect(ofKind('pool')[0]?.totals.bytesOut).toBe(shop?.totals.bytesOut);
 
-  const { edges } = await readGraph(askFleet, { sort: 'failures', limit: 1 });
+  const worst = await readFigures(askFleet, { sort: 'failures', limit: 1 });
+  const edges = edgesOf(worst.rows.filter(({ kind }) => kind !== 'owner' && kind !== 'filter'));
   expect(edges.map(({ to }) => to).toSorted()).toEqual([
     'pipeline/default/down',
     expect.stringMatching(/^rule\/.*#1$/),
