@@ -52,13 +52,18 @@ export function compileTracing(
     );
     return [];
   });
+  const attributes = boundedAttributes({ ...spec.tags, ...spec.attributes });
+  if (attributes.left.length > 0) {
+    const message = `attributes have more than ${mostAttributeText} characters together, so ${JSON.stringify(attributes.left[0]?.slice(0, 80))} and later ones are left out; shorten them`;
+    diagnostics.push(diagnostic('SuspiciousValue', origin, 'spec.tracing.attributes', message));
+  }
   const isOlder = older !== undefined && spec.exporter === undefined;
   const stated: TracingContent = {
     // Spans that were meant for a collector of the server never go to that of the proxies.
     collectors: exporters.length > 0 || (isOlder && older.disableReport === true) ? collectors : undefined,
     batchLimits: batchLimits && boundedLimits(batchLimits),
     serviceName: spec.serviceName || undefined,
-    attributes: { ...spec.tags, ...spec.attributes },
+    attributes: attributes.kept,
     sampleRate: (isOlder ? older.sampleRate : undefined) ?? spec.sampleRate,
     headerFormat: spec.headerFormat ?? (isOlder ? 'b3' : undefined),
     trustIncoming: spec.trustIncoming,
@@ -141,6 +146,16 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
   const ca = optionalText(read, exporter.ca ?? '', origin);
   if (typeof ca !== 'string') return { field: 'ca', message: ca.missing };
   return { protocol, url, headers, gzip: compression.toLowerCase() === 'gzip', ...(ca === '' ? {} : { ca }), ...reach };
+}
+
+/** Zipkin's format repeats them in every span of a batch. */
+const mostAttributeText = 8192;
+
+function boundedAttributes(stated: Readonly<Record<string, string>>): { kept: Record<string, string>; left: string[] } {
+  let length = 0;
+  const entries = Object.entries(stated);
+  const kept = entries.filter(([name, value]) => (length += name.length + value.length) <= mostAttributeText);
+  return { kept: Object.fromEntries(kept), left: entries.slice(kept.length).map(([name]) => name) };
 }
 
 function boundedLimits(stated: NonNullable<TracingSpec['batchLimits']>): TracingContent['batchLimits'] {

@@ -6,7 +6,7 @@ export const collectorContent = z.strictObject({
   /** The first three are OTLP. `zipkin` is version 2 of its JSON API, and takes spans only. */
   protocol: z.enum(['grpc', 'http/protobuf', 'http/json', 'zipkin']),
   /** With `http` or `https`. Without a path, that of the signal is used, such as `/v1/traces`. */
-  url: z.string(),
+  url: z.string().refine((text) => URL.canParse(text)),
   headers: z.record(z.string(), z.string().meta({ secret: true })),
   gzip: z.boolean(),
   /** PEM. Absent = the system's roots. */

@@ -13,8 +13,10 @@ export interface TraceContext {
   readonly state: string;
 }
 
-/** Later versions may have more behind a dash; `ff` is none. */
-const traceparent = /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
+/** By character code: 1 for a hexadecimal digit in lower case, 3 if it is not zero. */
+const digits = new Uint8Array(256).fill(3, 0x31, 0x3a).fill(3, 0x61, 0x67).fill(1, 0x30, 0x31);
+const anyNumber = 1;
+const notZero = 3;
 
 /** Null without a valid `traceparent`, of which there must be one. */
 export function readTraceContext(headers: HeaderList): TraceContext | null {
@@ -25,10 +27,24 @@ export function readTraceContext(headers: HeaderList): TraceContext | null {
 export function readTraceparent(headers: HeaderList): Omit<TraceContext, 'state'> | null {
   const first = headers.indexOf('traceparent');
   if (first === -1 || headers.indexOf('traceparent', first + 1) !== -1) return null;
-  const parts = traceparent.exec(headers.values[first] as string);
-  if (parts === null) return null;
-  const [, version, traceId = '', parentId = '', flags = '', more] = parts;
-  if (version === '00' && more !== undefined) return null;
-  const sampled = (Number.parseInt(flags, 16) & 1) === 1;
-  return { traceId, parentId, sampled };
+  // VERSION-TRACE-PARENT-FLAGS. Later versions may have more behind a dash; `ff` is none.
+  const text = headers.values[first] as string;
+  const version = text.slice(0, 2);
+  if (text.length !== 55 && (version === '00' || text[55] !== '-')) return null;
+  if (version === 'ff' || text[2] !== '-' || text[35] !== '-' || text[52] !== '-') return null;
+  if (numberIn(text, 3, 35) !== notZero || numberIn(text, 36, 52) !== notZero) return null;
+  if (numberIn(text, 0, 2) < anyNumber || numberIn(text, 53, 55) < anyNumber) return null;
+  return { traceId: text.slice(3, 35), parentId: text.slice(36, 52), sampled: '13579bdf'.includes(text.charAt(54)) };
+}
+
+/** 0 unless all are digits. A regular expression takes several times as long, and traced requests all come here. */
+function numberIn(text: string, from: number, to: number): number {
+  let all = anyNumber;
+  let some = 0;
+  for (let i = from; i < to; i++) {
+    const kind = digits[text.charCodeAt(i)] ?? 0;
+    all &= kind;
+    some |= kind;
+  }
+  return all * some;
 }

@@ -63,7 +63,9 @@ class SpanMaker {
     this.ids = { traceId, spanId };
     const parent = { traceId, spanId: parentId, traceFlags: TraceFlags.SAMPLED, isRemote: kind === 'server' };
     const context = parentId === '' ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, parent);
-    const span = this.tracer.startSpan(facts.name, { kind: kinds[kind], attributes, startTime: hrTime(time) }, context);
+    const span = this.tracer.startSpan(facts.name, { kind: kinds[kind], startTime: hrTime(time) }, context);
+    // As an option of startSpan() they would be checked and copied twice.
+    span.setAttributes(attributes);
     if ('error.type' in attributes) span.setStatus({ code: SpanStatusCode.ERROR });
     span.end(hrTime(time + facts.durationMs));
     return this.ended.splice(0);

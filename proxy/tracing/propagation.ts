@@ -31,15 +31,18 @@ export function formatsIn({ names }: HeaderList): number {
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const { length } = name;
-    if (length === 2) {
-      if (sameName(name, 'b3')) formats |= single;
-    } else if (name.charCodeAt(3) === 0x33) {
-      if (name.slice(0, 5).toLowerCase() === 'x-b3-') formats |= multi;
-    } else if (length === 11 ? sameName(name, 'traceparent') : length === 10 && sameName(name, 'tracestate')) {
-      formats |= w3c;
-    }
+    if (length !== 2 && length !== 17 && (length < 10 || length > 12)) continue;
+    const initial = name.charCodeAt(0) | 0x20;
+    // `t`, `x` or `b`.
+    if (initial === 0x74 || initial === 0x78 || initial === 0x62) formats |= formatOf(name);
   }
   return formats;
+}
+
+function formatOf(name: string): number {
+  if (sameName(name, 'traceparent') || sameName(name, 'tracestate')) return w3c;
+  if (sameName(name, 'b3')) return single;
+  return name[3] === '3' && name.slice(0, 5).toLowerCase() === 'x-b3-' ? multi : 0;
 }
 
 /** The format `preferred` wins if the request has several. A `tracestate` that does not belong to the result is removed. */

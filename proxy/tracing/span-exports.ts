@@ -35,6 +35,12 @@ export class SpanExports {
     this.kit = kit;
   }
 
+  /** Loads OpenTelemetry's packages now, so that neither traffic nor a shutdown has to wait for that later. */
+  prepare(): void {
+    // Each export reports the same error.
+    import('./encode.ts').catch(() => {});
+  }
+
   /** Queues all spans of a request or none, and says which. */
   add(destination: Destination, service: Service, spans: readonly SpanFacts[]): boolean {
     const open = this.open(destination, service);
@@ -59,6 +65,7 @@ export class SpanExports {
     const key = isOfService ? destination.key + JSON.stringify(service) : destination.key;
     let open = this.queues.get(key);
     if (open === undefined) {
+      this.prepare();
       this.queues.set(key, (open = { queue: this.newQueue(destination), wasUsed: true }));
       this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
     }

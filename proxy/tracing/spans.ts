@@ -134,12 +134,9 @@ function requestAttributes(record: RequestRecord, route: string, isSampled: bool
   addText(attributes, 'http.route', route);
   addServer(attributes, copied(record.authority));
   addText(attributes, 'client.address', copied(record.realIp));
-  attributes['network.peer.address'] = peer.address;
-  attributes['network.peer.port'] = peer.port;
+  if (peer.address !== record.realIp) attributes['network.peer.address'] = peer.address;
   attributes['network.protocol.version'] = record.version;
   addText(attributes, 'user_agent.original', copied(headers.get('user-agent') ?? ''));
-  attributes['http.request.body.size'] = record.bytesIn;
-  attributes['http.response.body.size'] = record.bytesOut;
   addText(attributes, 'easegress.request_id', copied(record.requestId));
   addText(attributes, 'easegress.rule', record.rule.slice('rule/'.length));
   addText(attributes, 'easegress.pipeline', record.pipelineTitle);

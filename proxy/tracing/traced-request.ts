@@ -4,17 +4,18 @@
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { Attempt, RequestTrace } from '#proxy/pipeline/request-trace.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
-import { newSpanId, newTraceId } from './ids.ts';
+import { newSpanId, newTraceparent, spanIdIn, traceIdIn } from './ids.ts';
 import type { Policy } from './policy.ts';
-import { addFormats, formatsIn, formatsNaming, removeFormats, takeIncoming } from './propagation.ts';
+import { addFormats, formatBits, formatsIn, formatsNaming, removeFormats, takeIncoming } from './propagation.ts';
 
 export const maxAttemptSpans = 64;
+const w3c = formatBits['trace-context'];
 
 export class TracedRequest implements RequestTrace {
   readonly policy: Policy;
   readonly path: CompiledPath | null;
   readonly traceId: string;
-  readonly spanId = newSpanId();
+  readonly spanId: string;
   /** `` if the trace starts here. */
   readonly parentId: string;
   /** The decision at the start, which servers are told. */
@@ -36,7 +37,9 @@ export class TracedRequest implements RequestTrace {
     this.headers = headers;
     this.formats = policy.format | present;
     this.parentId = incoming?.parentId ?? '';
-    this.traceId = incoming === null || incoming.traceId === '' ? newTraceId() : incoming.traceId;
+    const fresh = newTraceparent();
+    this.traceId = incoming === null || incoming.traceId === '' ? traceIdIn(fresh) : incoming.traceId;
+    this.spanId = spanIdIn(fresh);
     this.isSampled = incoming?.sampled ?? Math.random() < policy.sampleRate;
     this.isDebug = incoming?.debug === true;
     this.mayBeKept = this.isSampled || policy.keepFailed || policy.keepSlowerThan !== Number.POSITIVE_INFINITY;
@@ -44,7 +47,9 @@ export class TracedRequest implements RequestTrace {
       removeFormats(headers, present);
       if (!isTrusted) headers.delete('tracestate');
     }
-    addFormats(headers, this.formats, this, this.spanId);
+    const isUsual = incoming === null && !this.isSampled && this.formats === w3c;
+    if (isUsual) headers.appendValid('traceparent', fresh);
+    else addFormats(headers, this.formats, this, this.spanId);
   }
 
   /** Headers that a filter has removed from the client's request, or has set to another trace, stay as they are. */

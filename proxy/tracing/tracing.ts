@@ -29,6 +29,7 @@ export class Tracing {
     this.proxy = proxy ?? { tracesAll: false, instance: 'proxy' };
     this.kit = kit;
     this.exports = new SpanExports(kit);
+    if (this.proxy.collectors !== undefined) this.exports.prepare();
     this.usual = this.proxy.tracesAll ? policyOf(noSettings, this.proxy) : null;
   }
 
