@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { RawObject } from './object.ts';
 import { configMapReferences } from './config-map-references.ts';
+import { secretReferences } from './secret-references.ts';
 
 const object = (kind: string, spec: RawObject['spec']): RawObject => ({
   kind,
@@ -43,4 +44,11 @@ it.each([
 
 it('looks at filters only', () => {
   expect(configMapReferences(object('HTTPServer', { a: from({ name: 'a' }) }))).toEqual([]);
+});
+
+it('finds what the exporters of an HTTPServer refer to, also Secrets', () => {
+  const headers = { key: { valueFrom: { secretKeyRef: { name: 'keys', key: 'a' } } } };
+  const tracing = { exporter: { otlp: { headers, ca: from({ name: 'roots', key: 'a' }) } } };
+  const server = object('HTTPServer', { tracing, certificateRefs: [{ name: 'tls' }] });
+  expect([configMapReferences(server), secretReferences(server)]).toEqual([['shop/roots'], ['shop/tls', 'shop/keys']]);
 });

@@ -86,9 +86,11 @@ const zipkinSchema = z.strictObject({
 export const tracingSchema = z
   .strictObject({
     serviceName: text('Name of the service in traces. Default: the setting of the proxy, `easegress`.').optional(),
-    attributes: map(text('Value.', 4096), 64, 'Attributes of the service, which are exported with every span; 8,192 characters in all.').default(
-      {},
-    ),
+    attributes: map(
+      text('Value.', 4096),
+      64,
+      'Attributes of the service, which are exported with every span; 8,192 characters in all.',
+    ).default({}),
     tags: map(text('Value.', 4096), 64, 'Older name of `attributes`.').default({}),
     spanLimits: spanLimitsSchema.meta({ description: 'Limits for each span.' }).optional(),
     sampleRate: rate.optional(),

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http2';
+import { createSecureServer, createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
@@ -7,6 +7,7 @@ import type { Collector } from '#proxy/contract/collector.ts';
 import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { serveLocally } from '#test/support/spans.ts';
+import { testAuthority } from '#test/support/tls.ts';
 import { collectorClient } from './collector-client.ts';
 import { type BatchLimits, ExportQueue } from './export-queue.ts';
 
@@ -99,3 +100,28 @@ it('gives up on a gRPC call to a port that speaks HTTP/1.1', async () => {
   await send('a');
   expect(seen).toMatchObject({ sent: 0, dropped: 1 });
 });
+
+it.each(['http/json', 'grpc'] as const)(
+  'verifies a collector with TLS and sends it the headers, by %s',
+  async (protocol) => {
+    const authority = testAuthority('collectors');
+    const { certificate: cert, key } = authority.server('127.0.0.1');
+    const keys: unknown[] = [];
+    const server = createSecureServer({ cert, key, allowHTTP1: true }, (request, response) => {
+      keys.push(request.headers['x-key']);
+      request.resume().on('end', () => response.writeHead(200, { 'grpc-status': 0 }).end());
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const results = [];
+    for (const trust of [{}, { ca: authority.ca }]) {
+      const { queue, seen } = queueTo({ protocol, url, headers: { 'x-key': 'a' }, ...trust });
+      queue.add('a');
+      await queue.close(10_000);
+      results.push(seen);
+    }
+    server.close();
+    expect(results).toMatchObject([{ sent: 0, troubles: [expect.stringContaining('certificate')] }, { sent: 1 }]);
+    expect(keys).toEqual(['a']);
+  },
+);

@@ -277,7 +277,7 @@ spec:
                       description: 'Name of the service in traces. Default: the setting of the proxy, `easegress`.'
                     attributes:
                       type: object
-                      description: Attributes of the service, which are exported with every span.
+                      description: Attributes of the service, which are exported with every span; 8,192 characters in all.
                       maxProperties: 64
                       additionalProperties:
                         type: string
