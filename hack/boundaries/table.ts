@@ -11,6 +11,8 @@ export interface Room {
 }
 
 const contract = ['proxy/contract', 'proxy/primitives'];
+const observed = ['proxy/exchange', 'proxy/pipeline', 'proxy/process', ...contract];
+const outbound = ['proxy/upstream/connect-policy.ts', 'proxy/upstream/outbound.ts'];
 const filterSchemas = ['proxy/filters/schemas.ts'];
 
 export const rooms: Readonly<Record<string, Room>> = {
@@ -135,23 +137,8 @@ export const rooms: Readonly<Record<string, Room>> = {
   },
   // Trace headers, sampling and spans.
   'proxy/tracing': {
-    rooms: [
-      'proxy/exchange',
-      'proxy/otlp',
-      'proxy/pipeline',
-      'proxy/process',
-      'proxy/records/record.ts',
-      'proxy/router',
-      'proxy/upstream/connect-policy.ts',
-      'proxy/upstream/outbound.ts',
-      ...contract,
-    ],
-    packages: [
-      '@opentelemetry/api',
-      '@opentelemetry/otlp-transformer',
-      '@opentelemetry/resources',
-      '@opentelemetry/sdk-trace',
-    ],
+    rooms: [...observed, 'proxy/otlp', 'proxy/records/record.ts', 'proxy/router', ...outbound],
+    packages: ['api', 'otlp-transformer', 'resources', 'sdk-trace'].map((name) => `@opentelemetry/${name}`),
   },
   // Sends spans and log records to collectors.
   'proxy/otlp': { rooms: ['proxy/upstream/outbound.ts', ...contract] },

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createSecureServer, createServer } from 'node:http2';
+import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
@@ -78,7 +78,7 @@ it.each([
 it('reads the status of gRPC calls, and connects again after the collector has closed', async () => {
   const codes = [14, 0, 16];
   const server = createServer().listen(0, '127.0.0.1');
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.resume().respond({ ':status': 200, 'grpc-status': codes.shift() }, { endStream: true });
     stream.session?.close();
   });
