@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { secondTries } from './test/support/second-tries.ts';
@@ -21,6 +22,16 @@ const shared = { experimental: { viteModuleRunner: false }, retry };
 // `npm run test:integration`.
 const slow = '**/*.slow.test.ts';
 
+const unit = ['{operator,proxy,hack}/**/*.test.ts', 'test/{bench,support}/**/*.test.ts'];
+const integration = ['test/{integration,conformance}/**/*.test.ts'];
+
+// Fast tests share their processes, because loading the modules takes as long as running the tests. A file that fakes or
+// measures state of the whole process gets its own, and so does one with the comment `// Isolated:` and a reason.
+const processWide = /\bvi\.(?:spyOn|stub|useFake)|process\.(?:chdir|env\[[^\]]+\] =)|memory-budget|\/\/ Isolated:/;
+const isolated = globSync([...unit, ...integration], { cwd: import.meta.dirname, exclude: [slow] }).filter((file) =>
+  processWide.test(readFileSync(path.join(import.meta.dirname, file), 'utf8')),
+);
+
 export default defineConfig({
   test: {
     reporters: ['default', secondTries],
@@ -29,8 +40,9 @@ export default defineConfig({
         test: {
           name: 'unit',
           ...shared,
-          include: ['{operator,proxy,hack}/**/*.test.ts', 'test/{bench,support}/**/*.test.ts'],
-          exclude: [slow],
+          include: unit,
+          exclude: [slow, ...isolated],
+          isolate: false,
           ...patience,
           maxWorkers: 2,
         },
@@ -39,12 +51,14 @@ export default defineConfig({
         test: {
           name: 'integration',
           ...shared,
-          include: ['test/{integration,conformance}/**/*.test.ts'],
-          exclude: [slow],
+          include: integration,
+          exclude: [slow, ...isolated],
+          isolate: false,
           ...longPatience,
           maxWorkers: 2,
         },
       },
+      { test: { name: 'isolated', ...shared, include: isolated, ...longPatience, maxWorkers: 2 } },
       {
         test: {
           name: 'slow',

@@ -1,5 +1,6 @@
 // Proxies that speak an older protocol than the operator. A field of endpoints stands in for one that a later version
 // brings: the schema is told so before anything reads it.
+// Isolated: it changes that schema.
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
