@@ -3,7 +3,8 @@
 
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { impure, rooms, type Room } from './table.ts';
+import type { Room } from './room.ts';
+import { impure, rooms } from './table.ts';
 
 const importPattern = /^(?:import|export)\b[^'";]*?from '([^']+)'|^import '([^']+)'|\bimport\('([^']+)'\)/gms;
 

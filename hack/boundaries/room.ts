@@ -1,0 +1,13 @@
+// A row of the import rules, and the rooms that many rows name.
+
+export interface Room {
+  /** Other rooms whose files this room may import. */
+  readonly rooms: readonly string[];
+  /** npm packages. Each library is imported through one place. */
+  readonly packages?: readonly string[];
+  /** Neither `node:` modules nor clocks, randomness or the process. */
+  readonly pure?: boolean;
+}
+
+export const contract = ['proxy/contract', 'proxy/primitives'];
+export const filterSchemas = ['proxy/filters/schemas.ts'];
