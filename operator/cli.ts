@@ -9,7 +9,6 @@ import { isMainThread, workerData } from 'node:worker_threads';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
 import type { Terminal } from './commands/terminal.ts';
-import type { OpenConsole } from './startup/open-console.ts';
 
 const usage = `easegress: a service gateway
 
@@ -25,6 +24,8 @@ const usage = `easegress: a service gateway
   easegress explain HOST/PATH       show which rule would serve a request, and why
   easegress console                 print a link to the web console
   easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
+  easegress get [KIND [NAME]]       list the objects of a gateway with --api-addr; also describe
+  easegress apply -f PATH           create or update its objects; also delete
   easegress migrate nginx           show which Ingresses of ingress-nginx can move here
   easegress compare [flags]         show how the answers of an old and a new gateway differ
   easegress new filter NAME         create a folder with a filter of your own and its test
@@ -48,6 +49,10 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   explain: explainRequest,
   console: runConsoleCommand,
   purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
+  get: async (argv) => (await import('./commands/objects/read.ts')).getCommand(argv, terminal),
+  describe: async (argv) => (await import('./commands/objects/read.ts')).describeCommand(argv, terminal),
+  apply: async (argv) => (await import('./commands/objects/write.ts')).applyCommand(argv, terminal),
+  delete: async (argv) => (await import('./commands/objects/write.ts')).deleteCommand(argv, terminal),
   migrate: async (argv) => (await import('./commands/migrate/migrate.ts')).migrateCommand(argv, terminal),
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
   new: async (argv) => (await import('./commands/new.ts')).newCommand(argv, terminal),
@@ -184,8 +189,8 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   if (more) return complain('easegress run: -f can only be used once; put the files into one folder', 2);
   const { takeIngressFlags } = await import('./settings/ingress.ts');
   const { takeSettings } = await import('#proxy/process/flags.ts');
-  const { consoleSettingsSchema } = await import('./settings/console.ts');
-  const { settings: web, rest: others } = takeSettings(consoleSettingsSchema, rest, process.env);
+  const { besideProxySettings, openBesideProxy } = await import('./startup/open-beside-proxy.ts');
+  const { settings: own, rest: others } = takeSettings(besideProxySettings, rest, process.env);
   const { ingress, rest: ofProxy } = takeIngressFlags(others, process.env);
   const useless = await remoteFlag(ofProxy);
   if (useless !== undefined)
@@ -194,51 +199,22 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { runEnvironment } = await import('./settings/run-environment.ts');
   const settings = readProxySettings(ofProxy, runEnvironment(process.env, process.stderr));
   await speak(settings);
-  const { createLogger, lineOutlet, linePrinter } = await import('#proxy/process/logger.ts');
-  const { startControl } = await import('./startup/control.ts');
-  const { registerPages } = await import('./startup/debug-pages.ts');
-  const { folderSource } = await import('./startup/open-source.ts');
-  const { functionsOfFolder, gatewayOf } = await import('./startup/open-functions.ts');
-  const { announceConsole, openConsole } = await import('./startup/open-console.ts');
   const { runProxy } = await import('#proxy/main.ts');
-  const { acceptLocalPurges } = await import('./purge/local-purges.ts');
   const { policyFlags } = await import('#proxy/runner/settings.ts');
   const { localSource } = await import('./startup/local-source.ts');
-  const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
-  // The access log may have standard output for itself.
-  const print = linePrinter(settings.logFormat, log, lineOutlet(2));
-  const compiling = { portMode: 'files', ingress } as const;
-  const control = await startControl({
-    source: await folderSource(files, compiling),
-    compiling,
-    functions: functionsOfFolder({ gateway: gatewayOf(ingress, '127.0.0.1', settings.portOffset), compiling, log }),
-    log,
-    print,
-    runner: { env: process.env, argv: policyFlags(settings) },
+  const operator = await openBesideProxy({
+    ...own,
+    files,
+    ingress,
+    proxy: settings,
+    runnerFlags: policyFlags(settings),
   });
-  const units = [...control.compiler.units().values()];
-  if (!units.some(({ unit }) => unit.kind === 'owner')) {
-    log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
-  }
-  let opened: OpenConsole | null = null;
   try {
-    const shown = { control, compiling, portOffset: settings.portOffset, now: () => Date.now() };
-    if (web.console !== null) opened = await openConsole(web.console, { source: shown, cluster: null, log });
-    if (opened !== null) announceConsole(opened.link, settings.logFormat, log);
+    const { control, log, pages } = operator;
     const source = (): UnitSource => localSource(control.sessions, settings.name, log);
-    await runProxy(settings, {
-      log,
-      source,
-      tellsRejections: true,
-      pages(admin, metrics) {
-        opened?.register(admin, metrics);
-        registerPages(admin, control);
-        acceptLocalPurges(admin, control);
-      },
-    });
+    await runProxy(settings, { log, source, tellsRejections: true, pages });
   } finally {
-    await opened?.[Symbol.asyncDispose]();
-    await control[Symbol.asyncDispose]();
+    await operator[Symbol.asyncDispose]();
   }
   return 0;
 }
@@ -276,7 +252,7 @@ async function showVersion(): Promise<number> {
 async function showHelp(argv: readonly string[]): Promise<number> {
   const { describeFlags } = await import('#proxy/process/flags.ts');
   const { operatorSettingsSchema } = await import('./settings/settings.ts');
-  const { consoleFields } = await import('./settings/console.ts');
+  const { besideProxySettings } = await import('./startup/open-beside-proxy.ts');
   const { ingressSettingsSchema } = await import('./settings/ingress.ts');
   const { proxySettingsSchema } = await import('#proxy/settings.ts');
   const { runnerSettingsSchema } = await import('#proxy/runner/settings.ts');
@@ -286,7 +262,7 @@ async function showHelp(argv: readonly string[]): Promise<number> {
     operator: describeFlags(operatorSettingsSchema),
     proxy: describeFlags(proxySettingsSchema),
     runner: describeFlags(runnerSettingsSchema),
-    run: `${describeFlags(ingressSettingsSchema.extend(consoleFields).extend(proxySettingsSchema.shape), {
+    run: `${describeFlags(ingressSettingsSchema.extend(besideProxySettings.shape).extend(proxySettingsSchema.shape), {
       without: remoteSettings,
       first: [['-f, --files PATH', 'folder or file with manifests']],
     })}\n${atTerminal}\n`,

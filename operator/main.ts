@@ -21,6 +21,7 @@ import { startControl, type Control, type ControlOptions } from './startup/contr
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
 import { watchDefaultCertificate } from './startup/default-certificate-watch.ts';
 import type { OperatorKit } from './startup/kit.ts';
+import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
 import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
@@ -54,7 +55,9 @@ export interface OperatorOptions {
 /** Resolves when proxies can connect. */
 export async function startOperator(settings: OperatorSettings, options: OperatorOptions = {}): Promise<Operator> {
   await using run = new AsyncDisposableStack();
-  const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
+  const processLog = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
+  const api = await prepareAdminApi(settings.apiAddr, processLog);
+  const { log } = api;
   const print = options.print ?? linePrinter(settings.logFormat, log, lineOutlet(1));
   const metrics = createMetrics(log);
   const client = settings.kubernetes ? await openClient(settings, process.env, { log, run }) : null;
@@ -85,6 +88,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   openPurges(settings, control, kit);
   openMonitoring(settings, fleet, parts);
   const consoleLink = await openOperatorConsole(settings, parts);
+  run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }));
 
   const { yields } = fleet;
   notReady = () => (yields() ? `the watches on the API server have stalled: ${cluster?.stalled().join(', ')}` : null);

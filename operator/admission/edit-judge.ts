@@ -36,7 +36,8 @@ function classOf({ kind, spec, annotations }: RawObject): string {
   return kind === 'Ingress' ? JSON.stringify([spec['ingressClassName'], annotations[legacyClassAnnotation]]) : '';
 }
 
-function errorsOf(
+/** Errors and misspelt fields, without references that lead nowhere. */
+export function errorsOf(
   { refusedEdit: _ofAnother, ...object }: RawObject,
   compiling: CompilerOptions,
 ): readonly Diagnostic[] {

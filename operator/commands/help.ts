@@ -7,6 +7,7 @@ import { compareFields } from './compare/compare.ts';
 import { consoleSettings } from './console.ts';
 import { explainFields } from './explain.ts';
 import { migrateFields } from './migrate/migrate.ts';
+import { objectSettings } from './objects/client.ts';
 import { purgeSettings } from './purge.ts';
 import { statusFields } from './status.ts';
 import { topSettings } from './top/top.ts';
@@ -28,7 +29,27 @@ function page(usage: string, about: string, flags: string): string {
   return `easegress ${usage} [flags]\n\n${about}\n${common}\n${flags}`;
 }
 
+const everywhere = ['-A, --all-namespaces', 'objects of all namespaces'] as const;
+
+function objectPage(usage: string, about: string, first: readonly (readonly [string, string])[]): string {
+  const api = 'It needs a gateway that runs from a folder with --api-addr; in a cluster, use kubectl.';
+  const codes = 'Exit code 1 if the gateway refuses, 2 for incorrect usage.';
+  return `easegress ${usage} [flags]\n\n${about}\n${api}\n${codes}\n\n${describeFlags(objectSettings, { first })}`;
+}
+
 export const commandHelp: Readonly<Record<string, string>> = {
+  get: objectPage('get [KIND [NAME …]]', 'Lists objects with their state and file, or prints them with -o yaml.', [
+    everywhere,
+  ]),
+  describe: objectPage('describe KIND [NAME …]', 'Shows the conditions, findings, fields and figures of objects.', [
+    everywhere,
+  ]),
+  apply: objectPage('apply -f PATH', 'Creates or updates objects. The gateway saves them in its folder.', [places]),
+  delete: objectPage('delete KIND NAME …', "Deletes objects, and removes them from the gateway's folder.", [
+    ['--all', 'all objects of the kind, instead of names'],
+    ['-f, --files PATH', 'the objects of a file or folder, instead of kind and names'],
+    everywhere,
+  ]),
   new: `easegress new filter NAME
 easegress new wasm NAME
 

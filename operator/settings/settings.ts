@@ -3,6 +3,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { adminApiFault, adminApiFields } from './admin-api.ts';
 import { clusterFields } from './cluster.ts';
 import { consoleFault, consoleFields } from './console.ts';
 import { certificateFault, fleetFields, ingressPortFault, privatePortFault } from './fleet.ts';
@@ -69,6 +70,7 @@ export const operatorSettingsSchema = z
     admin: addressField.prefault('127.0.0.1:9091').describe('address of /healthz, /readyz and /metrics'),
     debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
     ...consoleFields,
+    ...adminApiFields,
     ...referenceFields,
     ...tenancyFields,
     ...functionFields,
@@ -85,6 +87,7 @@ export const operatorSettingsSchema = z
     const fault =
       sourceFault(settings) ??
       consoleFault(settings) ??
+      adminApiFault(settings) ??
       ingressPortFault(settings) ??
       privatePortFault(settings) ??
       knativeFault(settings) ??

@@ -58,6 +58,11 @@ export function readYaml(text: string, known: ReadonlyMap<string, YamlPart> = ne
   return { documents, problems, doubts, parts };
 }
 
+/** The text of each document with its marker and comments. Joined, they are the whole text with LF line ends. */
+export function documentTexts(text: string): string[] {
+  return [...split(plainLines(text))].map((part) => part.text);
+}
+
 /** Lines end with CR LF, CR or LF, which mean the same; files that were put together have marks of byte order within. */
 function plainLines(text: string): string {
   const lines = text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text;

@@ -6,7 +6,7 @@ import { lineOutlet } from '#proxy/process/logger.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { ConsoleSource } from '#operator/console/source.ts';
 import type { Cluster } from '#operator/kubernetes/cluster.ts';
-import type { ConsoleAddress } from '#operator/settings/console.ts';
+import type { Address } from '#operator/settings/optional-address.ts';
 
 export interface OpenConsole extends AsyncDisposable {
   /** The address to open. Without a cluster it signs one browser in. */
@@ -22,7 +22,7 @@ export interface ConsoleKit {
   readonly log: Log;
 }
 
-export async function openConsole(address: ConsoleAddress, { source, cluster, log }: ConsoleKit): Promise<OpenConsole> {
+export async function openConsole(address: Address, { source, cluster, log }: ConsoleKit): Promise<OpenConsole> {
   const [{ startConsoleServer }, { Views }, { LinkSignIn }, { TokenSignIn }] = await Promise.all([
     import('#operator/console/server.ts'),
     import('#operator/console/views.ts'),

@@ -99,6 +99,16 @@ function newer(a: Part, b: Part): Part {
   return a.join() > b.join() ? a : b;
 }
 
+/** The question `data`. Its answer is a `dataPage`. */
+export const dataQuestion = z.object({
+  /** `namespace/name`. */
+  pipeline: z.string(),
+  filter: z.string(),
+  put: z.record(z.string(), z.string()).optional(),
+  clear: z.boolean().optional(),
+});
+export type DataQuestion = z.infer<typeof dataQuestion>;
+
 /** The page /debug/data of a proxy. */
 export const dataPage = z.union([
   z.object({ data: z.record(z.string(), z.string()) }),

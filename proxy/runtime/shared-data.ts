@@ -1,7 +1,8 @@
 // Connects the shared data of filters to the main thread: the fleet topic `data`, the state folder, debug pages and metrics.
 
 import { randomBytes } from 'node:crypto';
-import { dataLimits, type DataMessage, type DataOwner, type DataPage } from '#proxy/contract/shared-data.ts';
+import { dataLimits, dataQuestion } from '#proxy/contract/shared-data.ts';
+import type { DataMessage, DataOwner, DataPage, DataQuestion } from '#proxy/contract/shared-data.ts';
 import type { PipelineContent } from '#proxy/contract/units.ts';
 import type { Admin } from '#proxy/process/admin.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -50,6 +51,7 @@ export function manageSharedData(
   const isUsed = (owner: DataOwner): boolean => isInUse(runtime, owner);
   const used = (): Store[] => stores.all().filter(({ owner }) => isUsed(owner));
   registerPages(admin, used);
+  runtime.fleet.answersTo('data', (input) => answer(dataQuestion.parse(input), used()));
   registerMetrics(metrics, stores, used);
   const upkeep = setInterval(() => {
     stores.sweep(isUsed);
@@ -79,39 +81,43 @@ function isInUse({ units }: Runtime, { unit, filter, version }: DataOwner): bool
 /** What `easegress wasm` uses. */
 function registerPages(admin: Admin, used: () => Store[]): void {
   const page =
-    (act: (replica: Replica, query: Readonly<Record<string, string>>) => Record<string, string>) =>
-    (query: Readonly<Record<string, string>>): DataPage => {
-      const name = `${query['pipeline'] ?? ''} ${query['filter'] ?? ''}`;
-      const store = used().find(({ owner }) => titleOf(owner) === name);
-      if (store === undefined) {
-        const others = used().map(({ owner }) => titleOf(owner));
-        return { error: `${name} has no shared data; these filters have: ${others.join(', ') || 'none'}` };
-      }
-      try {
-        return { data: act(store.replica, query) };
-      } catch (error) {
-        if (error instanceof DataLimitError) return { error: error.message };
-        throw error;
-      }
-    };
+    (change: (query: Readonly<Record<string, string>>) => Partial<DataQuestion>) =>
+    (query: Readonly<Record<string, string>>): DataPage =>
+      answer({ pipeline: query['pipeline'] ?? '', filter: query['filter'] ?? '', ...change(query) }, used());
   admin.debug(
     'data',
-    page((replica) => replica.texts()),
+    page(() => ({})),
   );
   admin.action(
     'put-data',
-    page(({ table }, { key = '', value = '' }) => {
-      table.update(Buffer.from(key).toString('latin1'), changes.put, () => Buffer.from(value).toString('latin1'));
-      return {};
-    }),
+    page(({ key = '', value = '' }) => ({ put: { [key]: value } })),
   );
   admin.action(
     'delete-data',
-    page((replica) => {
-      replica.clear();
-      return {};
-    }),
+    page(() => ({ clear: true })),
   );
+}
+
+/** Returns the data, unless the question changes it. */
+function answer({ pipeline, filter, put, clear = false }: DataQuestion, used: readonly Store[]): DataPage {
+  const name = `${pipeline} ${filter}`;
+  const replica = used.find(({ owner }) => titleOf(owner) === name)?.replica;
+  if (replica === undefined) {
+    const others = used.map(({ owner }) => titleOf(owner));
+    return { error: `${name} has no shared data; these filters have: ${others.join(', ') || 'none'}` };
+  }
+  try {
+    if (clear) replica.clear();
+    for (const [key, value] of Object.entries(put ?? {})) {
+      replica.table.update(Buffer.from(key).toString('latin1'), changes.put, () =>
+        Buffer.from(value).toString('latin1'),
+      );
+    }
+    return { data: clear || put !== undefined ? {} : replica.texts() };
+  } catch (error) {
+    if (error instanceof DataLimitError) return { error: error.message };
+    throw error;
+  }
 }
 
 function titleOf({ unit, filter }: DataOwner): string {

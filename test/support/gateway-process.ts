@@ -13,7 +13,7 @@ export class GatewayProcess implements AsyncDisposable {
   /** Lines of standard error. */
   readonly log: string[] = [];
   private readonly child: ChildProcess;
-  private readonly dir: string;
+  readonly dir: string;
 
   private constructor(child: ChildProcess, dir: string) {
     this.child = child;

@@ -1,0 +1,161 @@
+// Stores the objects of the admin API in the folder of manifests, which stays the only state. A write resolves when the
+// operator has read it back and the proxies serve it.
+
+import { readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { decodeText } from '#operator/sources/text.ts';
+import { maxFileBytes, readYaml } from '#operator/sources/yaml.ts';
+import type { Store } from '#operator/store/store.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { withDocument, withDocumentAdded } from './manifest-edits.ts';
+import { ApiError } from './route.ts';
+
+export interface FolderKit {
+  /** The folder or file with manifests. */
+  readonly files: string;
+  readonly store: Store;
+  /** Whether all proxies have what the store holds. */
+  readonly isServed: () => boolean;
+}
+
+/** Without a file system watch, the operator finds a change within five seconds. */
+const readBackMs = 15_000;
+/** A proxy that is behind must not block the API. */
+const servedMs = 2_000;
+const pollMs = 5;
+
+export class ManifestFolder {
+  private readonly kit: FolderKit;
+
+  constructor(kit: FolderKit) {
+    this.kit = kit;
+  }
+
+  /** `document` is the text that defines `object`. */
+  async put(object: RawObject, document: string): Promise<void> {
+    const key = keyOf(object);
+    const known = this.kit.store.get(key);
+    const file = await (known === undefined ? this.newFile(object) : this.fileOf(known));
+    const name = path.basename(file);
+    const text = await readText(file);
+    const isJson = /\.json$/i.test(file) && readYaml(text).documents.length <= 1 && known !== undefined;
+    const stored = isJson ? JSON.stringify(readYaml(document).documents[0]?.value, null, 2) : document;
+    const edited =
+      known === undefined ? withDocumentAdded(text, stored) : withDocument(text, { key, file: name }, stored);
+    await writeText(file, edited);
+    await this.takesEffect(name, () => sameObject(this.kit.store.get(key), object));
+  }
+
+  async remove(objects: readonly RawObject[]): Promise<void> {
+    const { store } = this.kit;
+    for (const object of objects) {
+      const file = await this.fileOf(object);
+      const left = withDocument(await readText(file), { key: keyOf(object), file: path.basename(file) }, null);
+      const isOnlyFile = (await this.root()).file !== null;
+      await (left.trim() === '' && !isOnlyFile ? rm(file).catch(unwritable(file)) : writeText(file, left));
+    }
+    const hasLeft = (object: RawObject): boolean => placeOf(store.get(keyOf(object))) !== placeOf(object);
+    await this.takesEffect('its file', () => objects.every(hasLeft));
+    // Another file may define the same object.
+    const duplicates = objects.flatMap((object) => store.get(keyOf(object)) ?? []);
+    if (duplicates.length > 0) await this.remove(duplicates);
+  }
+
+  /** When each object's file was last written, by the object's key. */
+  async times(objects: readonly RawObject[]): Promise<ReadonlyMap<string, string>> {
+    const { folder } = await this.root();
+    const byPlace = new Map<string, string>();
+    for (const place of new Set(objects.map(placeOf))) {
+      const found = await stat(path.join(folder, place)).catch(() => null);
+      if (found !== null) byPlace.set(place, found.mtime.toISOString().replace(/\.\d+/, ''));
+    }
+    return new Map(objects.map((object) => [keyOf(object), byPlace.get(placeOf(object)) ?? '']));
+  }
+
+  private async root(): Promise<{ folder: string; file: string | null }> {
+    const real = await realpath(this.kit.files);
+    return (await stat(real)).isDirectory() ? { folder: real, file: null } : { folder: path.dirname(real), file: real };
+  }
+
+  private async fileOf(object: RawObject): Promise<string> {
+    return realpath(path.join((await this.root()).folder, placeOf(object))).catch(() => {
+      throw new ApiError(409, `${placeOf(object)} has just been moved or deleted; try again`);
+    });
+  }
+
+  /** Paths in an object are relative to its file, so new files are at the top of the folder. */
+  private async newFile({ kind, namespace, name }: ObjectKey): Promise<string> {
+    const { folder, file } = await this.root();
+    const parts = [kind.toLowerCase(), ...(namespace === '' || namespace === 'default' ? [] : [namespace]), name];
+    return file ?? path.join(folder, `${parts.join('-').slice(0, 200)}.yaml`);
+  }
+
+  private async takesEffect(file: string, isRead: () => boolean): Promise<void> {
+    if (!(await until(isRead, readBackMs))) {
+      throw new ApiError(409, `the change is saved in ${file}, but not in effect; \`easegress validate\` shows why`);
+    }
+    await until(this.kit.isServed, servedMs);
+  }
+}
+
+/** The file of an object, relative to the folder. Empty for objects that the operator has made. */
+export function placeOf(object: RawObject | undefined): string {
+  return object?.location.replace(/:\d+$/, '') ?? '';
+}
+
+function sameObject(stored: RawObject | undefined, sent: RawObject): boolean {
+  const meaning = ({ spec, labels, annotations, imported }: RawObject): unknown => [
+    spec,
+    labels,
+    annotations,
+    imported,
+  ];
+  return stored !== undefined && stored.refusedEdit === undefined && sameValue(meaning(stored), meaning(sent));
+}
+
+async function until(holds: () => boolean, ms: number): Promise<boolean> {
+  const deadline = performance.now() + ms;
+  while (!holds()) {
+    if (performance.now() > deadline) return false;
+    await delay(pollMs, undefined, { ref: false });
+  }
+  return true;
+}
+
+async function readText(file: string): Promise<string> {
+  const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOENT' ? Buffer.alloc(0) : unwritable(file)(error),
+  );
+  const decoded = decodeText(bytes);
+  if ('text' in decoded) return decoded.text;
+  throw new ApiError(409, `cannot read ${path.basename(file)}: ${decoded.message}`);
+}
+
+/** Replaces the file in one step. A new file is private, because objects can hold keys. */
+async function writeText(file: string, text: string): Promise<void> {
+  if (Buffer.byteLength(text) > maxFileBytes) {
+    throw new ApiError(413, `${path.basename(file)} would exceed ${maxFileBytes / 2 ** 20} MiB; split it`);
+  }
+  const mode = await stat(file).then(
+    (found) => found.mode & 0o777,
+    () => 0o600,
+  );
+  // The operator skips names that begin with a dot.
+  const draft = path.join(path.dirname(file), `.admin-api-${process.pid}.tmp`);
+  try {
+    await writeFile(draft, text, { mode });
+    await rename(draft, file);
+  } catch (error) {
+    await rm(draft, { force: true }).catch(() => null);
+    unwritable(file)(error as NodeJS.ErrnoException);
+  }
+}
+
+function unwritable(file: string): (error: NodeJS.ErrnoException) => never {
+  return ({ code }) => {
+    const remedy = code === 'ENOSPC' ? 'free some disk space' : 'make the folder of manifests writable for the gateway';
+    throw new ApiError(code === 'ENOSPC' ? 507 : 409, `cannot change ${path.basename(file)} (${code}); ${remedy}`);
+  };
+}

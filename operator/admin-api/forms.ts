@@ -1,0 +1,116 @@
+// How the admin API shows objects, and how it takes them back. Secrets are shown as `<redacted>`. An object that comes back
+// with that text keeps the stored secret, so that scripts can read, change and write it.
+
+import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { redactedObject } from '#operator/resources/redacted.ts';
+import { redactedText } from '#proxy/primitives/redact.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+
+type Mapping = Readonly<Record<string, unknown>>;
+
+export function isOwnKind(kind: string): boolean {
+  return resourceKindsByName.get(kind)?.group === ownGroup;
+}
+
+/** Our kinds have Easegress's form, and the others that of Kubernetes. */
+export function shownForm(object: RawObject, createdAt: string): Mapping {
+  const shown = redacted(object);
+  if (!isOwnKind(object.kind)) return manifestOf(shown);
+  const { name, kind, namespace, labels, spec } = shown;
+  return {
+    name,
+    kind,
+    version: `${ownGroup}/v2`,
+    ...(namespace === 'default' ? {} : { namespace }),
+    ...(Object.keys(labels).length === 0 ? {} : { labels }),
+    ...(createdAt === '' ? {} : { createdAt }),
+    ...spec,
+  };
+}
+
+/** The document that defines the object in a file, with its secrets. */
+export function storedForm(object: RawObject): Mapping {
+  if (!object.imported) return manifestOf(object);
+  const { name, kind, namespace, labels, spec } = object;
+  return { name, kind, ...withoutEmpty({ namespace: namespace === 'default' ? '' : namespace, labels }), ...spec };
+}
+
+/** `sent`, with the secrets of `known` in the places where it has what was shown instead of them. */
+export function withStoredSecrets(sent: RawObject, known: RawObject): RawObject {
+  const shown = redacted(known);
+  return {
+    ...sent,
+    // Restoring keeps the type of a mapping.
+    spec: restored(sent.spec, shown.spec, known.spec) as RawObject['spec'],
+    annotations: restored(sent.annotations, shown.annotations, known.annotations) as RawObject['annotations'],
+  };
+}
+
+/** The path of the first value that only has the placeholder of a secret. */
+export function placeholderIn(value: unknown, path = ''): string | null {
+  if (typeof value === 'string') return value.includes(redactedText) ? path : null;
+  if (typeof value !== 'object' || value === null) return null;
+  for (const [key, member] of Object.entries(value)) {
+    const found = placeholderIn(
+      member,
+      Array.isArray(value) ? `${path}[${key}]` : path === '' ? key : `${path}.${key}`,
+    );
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function redacted(object: RawObject): RawObject {
+  // The redacted copy has the fields of the object.
+  return redactedObject(object) as RawObject;
+}
+
+function manifestOf({ kind, namespace, name, labels, annotations, createdAt, spec }: RawObject): Mapping {
+  const { group = '', version = '', apiKind = kind, body } = resourceKindsByName.get(kind) ?? {};
+  return {
+    apiVersion: group === '' ? version : `${group}/${version}`,
+    kind: apiKind,
+    metadata: withoutEmpty({ name, namespace, labels, annotations, creationTimestamp: createdAt }),
+    ...(body === 'whole' ? spec : { spec }),
+  };
+}
+
+function withoutEmpty(fields: Readonly<Record<string, string | Mapping>>): Mapping {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => Object.keys(value).length > 0));
+}
+
+function restored(sent: unknown, shown: unknown, stored: unknown): unknown {
+  if (Array.isArray(sent) && Array.isArray(shown) && Array.isArray(stored)) {
+    return sent.map((item: unknown, index) => {
+      const from = counterpart(item, index, { sent, shown });
+      return from === -1 ? item : restored(item, shown[from], stored[from]);
+    });
+  }
+  if (isMapping(sent) && isMapping(shown) && isMapping(stored)) {
+    return Object.fromEntries(
+      Object.entries(sent).map(([key, member]) => [
+        key,
+        Object.hasOwn(stored, key) ? restored(member, shown[key], stored[key]) : member,
+      ]),
+    );
+  }
+  return sameValue(sent, shown) ? stored : sent;
+}
+
+/** Items with a name are found by it. Others only keep their secrets while the list has the same length. */
+function counterpart(
+  item: unknown,
+  index: number,
+  { sent, shown }: Record<'sent' | 'shown', readonly unknown[]>,
+): number {
+  const name = isMapping(item) ? item['name'] : undefined;
+  if (typeof name === 'string') return shown.findIndex((other) => isMapping(other) && other['name'] === name);
+  const equal = shown.flatMap((other, at) => (sameValue(other, item) ? [at] : []));
+  if (equal.length === 1) return equal[0] ?? -1;
+  return sent.length === shown.length ? index : -1;
+}
+
+export function isMapping(value: unknown): value is Mapping {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

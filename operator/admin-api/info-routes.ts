@@ -1,0 +1,76 @@
+// The routes that describe the gateway itself: health, kinds, filters, members and metrics.
+
+import { z } from 'zod';
+import type { SessionRow } from '#operator/publish/sessions.ts';
+import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
+import { writeYaml } from '#operator/sources/yaml.ts';
+import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { build } from '#proxy/process/build.ts';
+import { kindNamed } from './objects.ts';
+import { ApiError, route, type Call, type Route } from './route.ts';
+
+export interface InfoKit {
+  readonly proxies: () => readonly SessionRow[];
+  readonly metrics: () => Promise<string>;
+}
+
+const ownKinds = resourceKinds.filter(({ group }) => group === ownGroup);
+const filters = '/metadata/objects/pipeline/filters';
+/** egctl finds the status of an object by its category. */
+const categories: Readonly<Record<string, string>> = { HTTPServer: 'TrafficGate', Pipeline: 'Pipeline' };
+/** The smallest valid fields, where a kind has required ones. */
+const templates: Readonly<Record<string, object>> = {
+  HTTPServer: { port: 8080, rules: [] },
+  Pipeline: { filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://127.0.0.1:3000' }] }] }] },
+};
+
+export function infoRoutes({ proxies, metrics }: InfoKit): Route[] {
+  return [
+    route('GET', '/healthz', () => null),
+    route('GET', '/about', () => ({ text: `easegress ${build} (Node ${process.versions.node})\n` })),
+    route('GET', '/metrics', async () => ({ text: await metrics(), type: 'text/plain; version=0.0.4; charset=utf-8' })),
+    route('GET', '/object-kinds', () => ({ value: ownKinds.map(({ kind }) => kind).toSorted() })),
+    route('GET', '/object-api-resources', () => ({
+      value: ownKinds.map(({ kind, singular, plural, shortNames }) => ({
+        Category: categories[kind] ?? 'BusinessController',
+        Kind: kind,
+        Name: singular,
+        Aliases: [plural, ...shortNames],
+      })),
+    })),
+    route('GET', '/objects-yaml/{kind}/{name}', ({ params: { kind: typed = '', name } }) => {
+      const kind = kindNamed(typed);
+      return { text: writeYaml({ name, kind, ...templates[kind] }), type: 'text/x-yaml' };
+    }),
+    route('GET', '/status/members', () => ({ value: proxies().map(memberOf) })),
+    route('DELETE', '/status/members/{name}', ({ params: { name } }) => {
+      if (!proxies().some(({ proxy }) => proxy === name)) throw new ApiError(404, `not found: ${name}`);
+      throw new ApiError(409, `${name} is connected; stop that proxy, and it leaves the list by itself`);
+    }),
+    route('GET', filters, () => ({ value: [...filterSchemas.keys()].toSorted() })),
+    route('GET', `${filters}/{kind}/description`, (call) => ({ text: filterIn(call).description })),
+    route('GET', `${filters}/{kind}/results`, (call) => ({ value: filterIn(call).results })),
+    route('GET', `${filters}/{kind}/schema`, (call) => ({
+      value: z.toJSONSchema(filterIn(call).spec, { io: 'input', unrepresentable: 'any' }),
+    })),
+    route('GET', '/profile', () => ({ value: { cpuPath: '', memoryPath: '' } })),
+    route('POST', '/profile/start/{what}', noProfiles),
+    route('POST', '/profile/stop', noProfiles),
+  ];
+}
+
+function memberOf({ proxy, build: version }: SessionRow): unknown {
+  const lastHeartbeatTime = new Date().toISOString().replace(/\.\d+/, '');
+  return { options: { Name: proxy, ClusterRole: 'secondary', Labels: { version } }, lastHeartbeatTime };
+}
+
+function filterIn({ params: { kind = '' } }: Call): FilterSchema {
+  const schema = filterSchemas.get(kind);
+  if (schema === undefined) throw new ApiError(404, `not found: ${kind}; GET /apis/v2${filters} lists all filters`);
+  return schema;
+}
+
+function noProfiles(): never {
+  throw new ApiError(501, "this gateway has no Go profiles; start it with Node's flag --cpu-prof or --heap-prof");
+}

@@ -1,0 +1,138 @@
+// The objects behind the admin API: selecting them as Easegress's routes do, and validating what a client sends.
+
+import { errorsOf } from '#operator/admission/edit-judge.ts';
+import type { CompilerOptions } from '#operator/compile/compile.ts';
+import { resourceKinds } from '#operator/resources/index.ts';
+import { withoutEffect } from '#operator/resources/finding.ts';
+import { newFindings } from '#operator/resources/new-findings.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { readDocument } from '#operator/sources/documents.ts';
+import { documentTexts, readYaml, writeYaml } from '#operator/sources/yaml.ts';
+import type { Store } from '#operator/store/store.ts';
+import { nearest } from '#proxy/primitives/nearest.ts';
+import { placeOf, type ManifestFolder } from './folder.ts';
+import { isMapping, isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
+import { ApiError, type Call } from './route.ts';
+
+export interface ObjectKit {
+  readonly store: Store;
+  readonly folder: ManifestFolder;
+  readonly compiling: CompilerOptions;
+}
+
+export interface Sent {
+  readonly object: RawObject;
+  readonly document: string;
+}
+
+/** The objects that `?namespace`, `?all-namespaces` and `?kind` select. Without a kind, only those of our own kinds. */
+export function selected(store: Store, query: Call['query']): RawObject[] {
+  const everywhere = isTrue(query['all-namespaces']);
+  const { namespace = '', kind: typed = '' } = query;
+  if (everywhere && namespace !== '') {
+    throw new ApiError(400, '`namespace` and `all-namespaces` exclude each other; keep one of them');
+  }
+  const kind = typed === '' || typed === 'all' ? undefined : kindNamed(typed);
+  return store
+    .list(kind)
+    .filter((object) => placeOf(object) !== '' && (typed !== '' || isOwnKind(object.kind)))
+    .filter((object) => everywhere || object.namespace === '' || object.namespace === (namespace || 'default'))
+    .toSorted((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
+}
+
+/** Easegress has one object per name. Here two kinds can share a name, and `?kind` chooses between them. */
+export function named(store: Store, { params: { name = '' }, query }: Pick<Call, 'params' | 'query'>): RawObject {
+  const all = selected(store, query);
+  const [object, other] = all.filter((one) => one.name === name);
+  if (object === undefined) {
+    const near = nearest(
+      name,
+      all.map((one) => one.name),
+    );
+    throw new ApiError(404, `not found: ${name}${near === null ? '' : `; did you mean ${near}?`}`);
+  }
+  if (other === undefined) return object;
+  throw new ApiError(409, `${name} is the name of both a ${object.kind} and a ${other.kind}; add ?kind=${object.kind}`);
+}
+
+/** The only document of a request body. */
+export function documentIn(body: string): { readonly value: unknown; readonly text: string } {
+  const { documents, problems } = readYaml(body);
+  const [problem] = problems;
+  if (problem !== undefined) throw new ApiError(400, `line ${problem.line}: ${problem.message}`);
+  const [first] = documents;
+  if (first === undefined || documents.length > 1) {
+    throw new ApiError(400, `the body has ${documents.length} documents; send one in each request, as YAML or JSON`);
+  }
+  const own = documentTexts(body).find((part) => readYaml(part).documents.length > 0) ?? '';
+  const text = own.replace(/^---[ \t]*\n/, '');
+  // Markers and directives cannot stand inside another file, and JSON is stored as YAML.
+  return { value: first.value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(first.value) : text };
+}
+
+export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>): Sent {
+  const { value, text } = documentIn(body);
+  const { objects, findings } = readDocument(value, '');
+  const [object] = objects;
+  const refusals = findings.filter(({ code }) => object === undefined || code !== 'NotYetActive');
+  if (refusals.length > 0) throw new ApiError(400, refusals.map(({ message }) => message).join('\n'));
+  if (object === undefined || objects.length > 1)
+    throw new ApiError(400, 'the body is a list; send one object in each request');
+  const { namespace = '' } = query;
+  if (namespace === '' || object.namespace === '' || namespace === object.namespace) return { object, document: text };
+  const stated = isMapping(value) && (isMapping(value['metadata']) ? value['metadata'] : value)['namespace'];
+  if (typeof stated === 'string' && stated !== '') {
+    throw new ApiError(400, `the object has the namespace ${stated}, and the request ${namespace}; remove one of them`);
+  }
+  return sentIn({ body: writeYaml(storedForm({ ...object, namespace })), query: {} });
+}
+
+/** Validates and stores an object. As in a cluster, an update may keep errors that the object had before. */
+export async function save(sent: Sent, { store, folder, compiling }: ObjectKit): Promise<void> {
+  const known = store.get(keyOf(sent.object));
+  const { object, document } = known === undefined ? sent : asUpdateOf(known, sent);
+  const title = `${object.kind} ${object.name}`;
+  const placeholder = placeholderIn(object.spec) ?? placeholderIn(object.annotations);
+  if (placeholder !== null) {
+    throw new ApiError(
+      400,
+      `${title}: ${placeholder}: no stored secret belongs to this placeholder; send the value itself`,
+    );
+  }
+  const errors = newFindings(errorsOf(object, compiling), known === undefined ? [] : errorsOf(known, compiling));
+  if (errors.length > 0) {
+    const lines = errors.map(
+      ({ path, message }) => `${title}: ${path === '' ? '' : `${path}: `}${withoutEffect(message)}`,
+    );
+    throw new ApiError(400, lines.join('\n'));
+  }
+  await folder.put(object, document);
+}
+
+/** A manifest stays a manifest, because Easegress's form has weaker defaults, such as unverified certificates. */
+function asUpdateOf(known: RawObject, sent: Sent): Sent {
+  const changesForm = sent.object.imported && !known.imported;
+  if (!changesForm && placeholderIn([sent.object.spec, sent.object.annotations]) === null) return sent;
+  const kept = changesForm ? { imported: false, annotations: known.annotations, createdAt: known.createdAt } : {};
+  return sentIn({ body: writeYaml(storedForm({ ...withStoredSecrets(sent.object, known), ...kept })), query: {} });
+}
+
+/** The kind that a name, plural or short name stands for, in any letter case. */
+export function kindNamed(typed: string): string {
+  const word = typed.toLowerCase();
+  const found = resourceKinds.find(({ kind, singular, plural, shortNames }) =>
+    [kind.toLowerCase(), singular, plural, ...shortNames].includes(word),
+  );
+  if (found !== undefined) return found.kind;
+  const kinds = resourceKinds.map(({ kind }) => kind);
+  const near = nearest(typed, kinds);
+  throw new ApiError(
+    404,
+    `there is no kind ${typed}; ${near === null ? `use one of ${kinds.join(', ')}` : `did you mean ${near}?`}`,
+  );
+}
+
+/** As Go reads a boolean. */
+export function isTrue(text = ''): boolean {
+  return /^(?:1|t|true)$/i.test(text.trim());
+}

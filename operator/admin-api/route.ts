@@ -1,0 +1,40 @@
+// A route of the admin API, independent of the HTTP server.
+
+export interface Call {
+  readonly params: Readonly<Record<string, string | undefined>>;
+  readonly query: Readonly<Record<string, string | undefined>>;
+  /** Decoded, whatever its encoding and Content-Type were. */
+  readonly body: string;
+  /** Aborts when the client has left. */
+  readonly signal: AbortSignal;
+}
+
+export type Answer =
+  /** JSON, or YAML if the client asks for it. */
+  | { readonly value: unknown }
+  | { readonly text: string | AsyncIterable<string>; readonly type?: string }
+  /** 201. The name is the last segment of the `Location` header. */
+  | { readonly created: string }
+  /** 200 without a body. */
+  | null;
+
+export interface Route {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Below /apis/v2, with parameters as in `/objects/{name}`. */
+  readonly path: string;
+  readonly handle: (call: Call) => Answer | Promise<Answer>;
+}
+
+/** A mistake of the client, or a state that it has to resolve. */
+export class ApiError extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+export function route(method: Route['method'], path: string, handle: Route['handle']): Route {
+  return { method, path, handle };
+}

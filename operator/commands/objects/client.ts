@@ -1,0 +1,98 @@
+// The client of the admin API, and the arguments that `get`, `describe`, `apply` and `delete` share.
+
+import { z } from 'zod';
+import { oneOf, readSettings, SettingsError } from '#proxy/process/flags.ts';
+import { flagsOf, sorted } from '../arguments.ts';
+import { conditionRow, debugUrl } from '../read-debug.ts';
+import type { Terminal } from '../terminal.ts';
+
+export const objectSettings = z.strictObject({
+  server: z.string().prefault('127.0.0.1:2381').describe('address of the admin API, as in its --api-addr'),
+  namespace: z.string().default('').describe("namespace of the objects (-n); default: the object's own, or `default`"),
+  output: oneOf('text', 'default', 'json', 'yaml')
+    .transform((form) => (form === 'default' ? 'text' : form))
+    .prefault('text')
+    .describe('output format (-o): text, json or yaml'),
+});
+
+export interface ObjectArguments extends z.infer<typeof objectSettings> {
+  readonly words: readonly string[];
+  readonly files: readonly string[];
+  readonly all: boolean;
+  readonly allNamespaces: boolean;
+}
+
+/** An object in the answers of /conditions. */
+export const objectRow = z.object({
+  kind: z.string(),
+  namespace: z.string(),
+  name: z.string(),
+  location: z.string(),
+  conditions: z.array(conditionRow),
+  findings: z.array(z.object({ severity: z.string(), code: z.string(), path: z.string(), message: z.string() })),
+});
+
+export type ObjectRow = z.infer<typeof objectRow>;
+
+/** The API has refused a request. */
+export class Refusal extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+interface Request {
+  readonly method?: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
+const switches = ['--all', '--all-namespaces', '-A'];
+const timeoutMs = 60_000;
+const failure = z.object({ message: z.string() });
+
+export function readObjectArguments(argv: readonly string[], { env }: Terminal): ObjectArguments {
+  const others = argv.filter((argument) => !switches.includes(argument));
+  const spelled = others.map((argument) => argument.replace(/^--file(?:name)?(?==|$)/, '--files'));
+  const { several, words, rest } = sorted(spelled, ['--files'], flagsOf(objectSettings));
+  const settings = readSettings(objectSettings, rest, env);
+  const allNamespaces = argv.includes('--all-namespaces') || argv.includes('-A');
+  if (allNamespaces && settings.namespace !== '') {
+    throw new SettingsError('--namespace and --all-namespaces exclude each other; keep one of them');
+  }
+  // `pipeline/web` stands for `pipeline web`.
+  const split = words.length === 1 ? (words[0] ?? '').split('/') : words;
+  return { ...settings, words: split, files: several.get('--files') ?? [], all: argv.includes('--all'), allNamespaces };
+}
+
+/** The query that selects objects of a kind, or of all kinds. */
+export function selection({ namespace, allNamespaces }: ObjectArguments, kind: string): Record<string, string> {
+  return { kind, ...(allNamespaces ? { 'all-namespaces': 'true' } : { namespace }) };
+}
+
+/** Returns the JSON of the answer, or null if it has no body. */
+export async function callApi(server: string, path: readonly string[], request: Request = {}): Promise<unknown> {
+  const { method = 'GET', query = {}, body = null } = request;
+  const target = `/apis/v2/${path.map(encodeURIComponent).join('/')}?${new URLSearchParams(query).toString()}`;
+  const url = URL.parse(target, debugUrl(server));
+  if (url === null) throw new SettingsError(`--server ${server} is invalid; use an address such as 127.0.0.1:2381`);
+  const response = await fetch(url, { method, body, signal: AbortSignal.timeout(timeoutMs) }).catch((error: Error) => {
+    const { message } = error.cause instanceof Error ? error.cause : error;
+    const remedy = 'start the gateway with --api-addr, or set --server; in a cluster, use kubectl';
+    throw new Error(`${url.host} did not answer (${message}); ${remedy}`, { cause: error });
+  });
+  if (!response.headers.has('x-config-version')) {
+    throw new Error(`${url.host} is not the admin API; set --server to the gateway's --api-addr`);
+  }
+  const text = await response.text();
+  const value: unknown = text === '' ? null : JSON.parse(text);
+  if (!response.ok) throw new Refusal(response.status, failure.parse(value).message);
+  return value;
+}
+
+export function findingLine({ severity, code, path, message }: ObjectRow['findings'][number]): string {
+  return `${severity}: ${path === '' ? '' : `${path}: `}${message} [${code}]`;
+}

@@ -1,0 +1,36 @@
+// Opens Easegress's admin API, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
+
+import type { AdminApiKit } from '#operator/admin-api/api.ts';
+import type { Address } from '#operator/settings/optional-address.ts';
+import type { Log } from '#proxy/process/log.ts';
+
+export interface PreparedAdminApi {
+  /** Use it as the log of the process, so that the API can show its lines. */
+  readonly log: Log;
+  /** Null if the API is off. */
+  open(kit: AdminApiKit): Promise<AsyncDisposable | null>;
+}
+
+export async function prepareAdminApi(address: Address | null, processLog: Log): Promise<PreparedAdminApi> {
+  if (address === null) return { log: processLog, open: () => Promise.resolve(null) };
+  const [{ adminRoutes }, { keepLog }, { startApiServer }] = await Promise.all([
+    import('#operator/admin-api/api.ts'),
+    import('#operator/admin-api/kept-log.ts'),
+    import('#operator/admin-api/server.ts'),
+  ]);
+  const { log, routes: logRoutes } = keepLog(processLog);
+  return {
+    log,
+    async open(kit) {
+      const routes = [...adminRoutes(kit), ...logRoutes];
+      const version = (): number => kit.control.store.sequence;
+      const server = await startApiServer({ address, routes, version, log }).catch((error: Error) => {
+        throw new Error(`cannot open the admin API (${error.message}); set another address with --api-addr`, {
+          cause: error,
+        });
+      });
+      log.info({ host: address.host, port: server.port }, 'the admin API is listening');
+      return server;
+    },
+  };
+}
