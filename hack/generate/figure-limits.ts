@@ -1,5 +1,7 @@
 // The rows of the figures of `top` and the console on the page of limits.
 
+import { fleetAnswerMs, maxPerProxy, maxShared } from '#operator/publish/ask-fleet.ts';
+import { maxPerUnit, maxUnits } from '#operator/top/recent-changes.ts';
 import { mostFigureBytes } from '#proxy/figures/open-figures.ts';
 import { mostCodes } from '#proxy/figures/period.ts';
 
@@ -16,6 +18,18 @@ export function figureRows(size: (bytes: number) => string): (readonly [string, 
       String(mostCodes),
       'none',
       'further ones are counted as `other`',
+    ],
+    [
+      'different questions of `top` and the console that an operator works on',
+      `${maxShared.toLocaleString('en')}, and ${maxPerProxy} per proxy at a time`,
+      'none',
+      `they wait up to ${fleetAnswerMs / 1000} s for a proxy, or are refused; \`easegress_operator_fleet_questions_total\``,
+    ],
+    [
+      'changes that `top` remembers',
+      `${maxPerUnit} each of ${maxUnits.toLocaleString('en')} units`,
+      'none',
+      'the oldest are forgotten',
     ],
   ];
 }

@@ -3,6 +3,7 @@
 
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { hostOf, readHolder } from '#operator/kubernetes/holder.ts';
+import type { ReadyReplica } from '#operator/kubernetes/live-replicas.ts';
 import { failedAt, fleetAnswerMs, joinAnswers, type AskFleet, type FleetAnswers } from '#operator/publish/ask-fleet.ts';
 import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
@@ -10,10 +11,10 @@ import type { Clock } from '#proxy/process/clock.ts';
 import { questionPath, toAsker, type ToAsked, type ToAsker } from './question-messages.ts';
 
 export interface QuestionClientOptions {
-  /** This process's identity. All replicas listen on the port that it names. */
+  /** This process's identity. Its port also stands for the unknown port of another replica. */
   readonly identity: string;
-  /** Addresses, without a port, of the replicas that are ready now. */
-  readonly liveReplicas: () => Promise<readonly string[]>;
+  /** Includes this one. */
+  readonly readyReplicas: () => Promise<readonly ReadyReplica[]>;
   /** PEM. */
   readonly readCa: () => string;
   readonly readToken: () => Promise<string>;
@@ -66,14 +67,14 @@ export class QuestionClient implements Disposable {
   private async list(): Promise<void> {
     const address = readHolder(this.options.identity)?.address ?? '';
     const own = hostOf(address);
-    const port = address.slice(address.lastIndexOf(':') + 1);
+    const ownPort = address.slice(address.lastIndexOf(':') + 1);
     try {
       // Without an address of its own, a replica cannot tell itself from the others.
-      const live = own === '' ? [] : await this.options.liveReplicas();
+      const live = own === '' ? [] : await this.options.readyReplicas();
       this.replicas = live
         // A dual-stack Service lists each replica twice.
-        .filter((host) => host !== own && host.includes(':') === own.includes(':'))
-        .map((host) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`));
+        .filter(({ host }) => host !== own && host.includes(':') === own.includes(':'))
+        .map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port ?? ownPort}`);
     } catch (error) {
       this.listError = messageOf(error);
     }

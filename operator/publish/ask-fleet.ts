@@ -48,9 +48,9 @@ export const fleetAnswerMs = 5_000;
 const hanging = { answerMs: 1_000, forMs: 30_000 };
 const shareMs = 1_000;
 /** Different questions that are running or shared. */
-const maxShared = 1_024;
+export const maxShared = 1_024;
 /** Leaves room for purges, which a proxy counts against the same limit. */
-const maxPerProxy = mostQuestions - 4;
+export const maxPerProxy = mostQuestions - 4;
 
 interface Lane {
   running: number;

@@ -10,7 +10,7 @@ import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { joinElection, type Election } from '#operator/kubernetes/election.ts';
 import { newHolderIdentity, readHolder } from '#operator/kubernetes/holder.ts';
 import { soleLeadership, type Leadership } from '#operator/kubernetes/leadership.ts';
-import { readyAddresses } from '#operator/kubernetes/live-replicas.ts';
+import { readyAddresses, readyReplicas } from '#operator/kubernetes/live-replicas.ts';
 import { podHasEnded } from '#operator/kubernetes/pod-end.ts';
 import type { Identity } from './open-identity.ts';
 import { peerPath } from '#operator/peers/messages.ts';
@@ -96,6 +96,7 @@ export function openPeers(settings: OperatorSettings, kit: PeersKit): OpenPeers 
   const { elected } = replica;
   if (client === null || elected === null || known.cluster === null) return { peers: null, doors: new Map() };
   const { podNamespace: namespace, release, peerTokenFile } = settings;
+  const service = { namespace, name: `${release}-operator` };
   const options = {
     ...elected,
     build,
@@ -103,7 +104,8 @@ export function openPeers(settings: OperatorSettings, kit: PeersKit): OpenPeers 
     verifier: known.cluster.peers,
     readCa: () => known.authority.certificate,
     readToken: () => readFile(peerTokenFile, 'utf8'),
-    liveReplicas: () => readyAddresses(client, { namespace, name: `${release}-operator` }),
+    liveReplicas: () => readyAddresses(client, service),
+    readyReplicas: () => readyReplicas(client, service),
     clock: systemClock,
     random: () => Math.random(),
     log,

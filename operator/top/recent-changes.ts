@@ -3,9 +3,9 @@
 import type { CompileDelta } from '#operator/compile/result.ts';
 
 /** Those that changed longest ago are forgotten. */
-const maxUnits = 2_000;
+export const maxUnits = 2_000;
 /** Endpoints change many times during a rollout. */
-const maxPerUnit = 8;
+export const maxPerUnit = 8;
 
 export class RecentChanges {
   private readonly now: () => number;

@@ -18,8 +18,13 @@ it('shows the proxies of all replicas at any of them, and names a replica that i
   const { namespace, port, dir, fleet } = running.fleet;
   await running.proxy(1);
   await running.proxy(2);
-  await running.programmed('HTTPServer', 'web', 'True, 2');
-  for (const at of [port, port, port + portStep]) await ask(at, get('/'));
+  await running.programmed('HTTPServer', 'web', 'True, 1');
+  for (const at of [port, port, port + portStep]) {
+    await vi.waitFor(async () => expect((await ask(at, get('/'))).status).toBe(200), {
+      timeout: 60_000,
+      interval: 200,
+    });
+  }
 
   const forwarding = `Forwarding from 127.0.0.1:${running.operator(3).debugPort} -> 9092`;
   const script = `#!/bin/sh\necho "$@" > '${dir}/arguments'\necho '${forwarding}'\nexec /bin/sleep 60\n`;

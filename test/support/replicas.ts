@@ -10,15 +10,18 @@ import { programmed, queueOf } from './written-status.ts';
 export const replicas = 3;
 
 /** What the API server's endpoint controller would make of the headless Service. */
-async function announce({ namespace, addresses }: ClusterFleet, which: readonly number[]): Promise<void> {
-  await namespace.apply({
-    apiVersion: 'discovery.k8s.io/v1',
-    kind: 'EndpointSlice',
-    metadata: { name: `${release}-operator-a`, labels: { 'kubernetes.io/service-name': `${release}-operator` } },
-    addressType: 'IPv4',
-    endpoints: which.map((n) => ({ addresses: [addresses[n - 1] ?? ''], conditions: { ready: true } })),
-    ports: [],
-  });
+async function announce({ namespace, addresses, ports }: ClusterFleet, which: readonly number[]): Promise<void> {
+  // Each replica has a port of its own here, and so a slice of its own.
+  for (const n of which) {
+    await namespace.apply({
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      metadata: { name: `${release}-operator-${n}`, labels: { 'kubernetes.io/service-name': `${release}-operator` } },
+      addressType: 'IPv4',
+      endpoints: [{ addresses: [addresses[n - 1] ?? ''], conditions: { ready: true } }],
+      ports: [{ name: 'push', port: ports[n - 1] }],
+    });
+  }
 }
 
 /** Number of the replica that holds the Lease, 0 = none does. */
