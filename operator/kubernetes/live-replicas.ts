@@ -18,7 +18,10 @@ export async function readyAddresses(client: Pick<ApiClient, 'request'>, service
 }
 
 /** Ordered by address, each once. */
-export async function readyReplicas(client: Pick<ApiClient, 'request'>, { namespace, name }: Service): Promise<readonly ReadyReplica[]> {
+export async function readyReplicas(
+  client: Pick<ApiClient, 'request'>,
+  { namespace, name }: Service,
+): Promise<readonly ReadyReplica[]> {
   const answer = await client.request({
     path: `/apis/discovery.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/endpointslices`,
     query: { labelSelector: `kubernetes.io/service-name=${name}`, limit: '100' },

@@ -58,7 +58,10 @@ async function world(run: AsyncDisposableStack) {
   const questions = new FleetQuestions(own, clock);
   const client = new QuestionClient({
     identity: newHolderIdentity({ uid: 'a', address: `127.0.0.10:${port}` }),
-    readyReplicas: () => (state.live instanceof Error ? Promise.reject(state.live) : Promise.resolve(state.live.map((host) => ({ host, port: null })))),
+    readyReplicas: () =>
+      state.live instanceof Error
+        ? Promise.reject(state.live)
+        : Promise.resolve(state.live.map((host) => ({ host, port: null }))),
     readCa: () => authority.certificate,
     readToken: () => Promise.resolve(`${state.token}\n`),
     clock,

@@ -63,7 +63,6 @@ export type TopRow = z.infer<typeof row>;
 
 /** Most urgent first. */
 export const problemKinds = ['failing', 'slower', 'refusing', 'slow', 'recovered'] as const;
-export type ProblemKind = (typeof problemKinds)[number];
 
 const problem = z.object({
   kind: z.enum(problemKinds),

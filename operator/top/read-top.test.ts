@@ -70,7 +70,7 @@ function gateway() {
   let count = 0;
   return {
     /** Sends one request a second to each of three servers. */
-    run(minutes: number, request: (to: number, count: number) => RequestRecord = (to) => call(to)): void {
+    run: (minutes: number, request: (to: number, count: number) => RequestRecord = (to) => call(to)): void => {
       for (let second = 0; second < minutes * 60; second++) {
         for (const to of [1, 2, 3]) counter.done(request(to, ++count));
         clock.advance(1_000);
@@ -78,7 +78,7 @@ function gateway() {
     },
     changeEndpoints: () =>
       changes.published({ ...initial, upserts: initial.upserts.filter(({ unit }) => unit.kind === 'endpoints') }),
-    async problems(query = {}): Promise<Problem[]> {
+    problems: async (query = {}): Promise<Problem[]> => {
       const page = await readTop(sources, query);
       if ('error' in page) throw new Error(page.error);
       return page.problems;
