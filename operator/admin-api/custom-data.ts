@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readYaml, writeYaml } from '#operator/sources/yaml.ts';
-import { isMapping } from './forms.ts';
+import { isMapping, storedForm } from './forms.ts';
 import { save, sentIn, type ObjectKit } from './objects.ts';
 import { ApiError } from './route.ts';
 
@@ -23,7 +23,7 @@ type Texts = Readonly<Record<string, string>>;
 
 const name = 'custom-data';
 const kindsKey = '_kinds';
-const texts = z.record(z.string(), z.string()).catch({});
+const texts = z.record(z.string(), z.string()).nullish();
 
 export class CustomData {
   private readonly kit: ObjectKit;
@@ -80,8 +80,11 @@ export class CustomData {
   }
 
   private definitions(): Map<string, DataKind> {
-    const [document] = readYaml(this.texts('ConfigMap')[kindsKey] ?? '').documents;
-    const kinds = z.array(dataKind).catch([]).parse(document?.value);
+    const { documents, problems } = readYaml(this.texts('ConfigMap')[kindsKey] ?? '');
+    const kinds = z.array(dataKind).safeParse(documents[0]?.value ?? []).data;
+    if (kinds === undefined || problems.length > 0) {
+      throw new ApiError(409, `the key ${kindsKey} of \`${name}\` cannot be read; correct its manifest`);
+    }
     return new Map(kinds.map((kind) => [kind.name, kind]));
   }
 
@@ -89,14 +92,23 @@ export class CustomData {
     return this.kit.store.get(keyOf({ kind, namespace: 'default', name }));
   }
 
+  /** As the manifest has them. Taking unreadable ones for empty would lose them with the next write. */
+  private stated(kind: Holder, field: 'data' | 'stringData'): Texts {
+    const { success, data } = texts.safeParse(this.holder(kind)?.spec[field]);
+    if (success) return data ?? {};
+    throw new ApiError(
+      409,
+      `\`${field}\` of the ${kind} \`${name}\` has a value that is no text; correct its manifest`,
+    );
+  }
+
   private texts(kind: Holder): Texts {
-    const { data, stringData } = this.holder(kind)?.spec ?? {};
-    if (kind === 'ConfigMap') return texts.parse(data);
-    const decoded = Object.entries(texts.parse(data)).map(([key, text]) => [
+    if (kind === 'ConfigMap') return this.stated(kind, 'data');
+    const decoded = Object.entries(this.stated(kind, 'data')).map(([key, text]) => [
       key,
       Buffer.from(text, 'base64').toString(),
     ]);
-    return { ...(Object.fromEntries(decoded) as Texts), ...texts.parse(stringData) };
+    return { ...(Object.fromEntries(decoded) as Texts), ...this.stated(kind, 'stringData') };
   }
 
   /** Null removes a key. */
@@ -105,10 +117,19 @@ export class CustomData {
     const isSame = ([key, text]: [string, string | null]): boolean =>
       text === (Object.hasOwn(before, key) ? before[key] : null);
     if (Object.entries(changes).every(isSame)) return;
-    const after = Object.fromEntries(Object.entries({ ...before, ...changes }).filter(([, text]) => text !== null));
-    const { data: _data, stringData: _stringData, ...rest } = this.holder(kind)?.spec ?? {};
+    const holder = this.holder(kind);
+    const spec: Record<string, unknown> = { ...holder?.spec };
     const field = kind === 'Secret' ? 'stringData' : 'data';
-    const body = writeYaml({ apiVersion: 'v1', kind, metadata: { name }, ...rest, [field]: after });
+    // Other keys of a Secret stay in base64, because they need not be text.
+    if (kind === 'Secret' && 'data' in spec) {
+      const others = Object.entries(this.stated(kind, 'data')).filter(([key]) => !Object.hasOwn(changes, key));
+      spec['data'] = Object.fromEntries(others);
+    }
+    const after = Object.entries({ ...this.stated(kind, field), ...changes });
+    spec[field] = Object.fromEntries(after.filter(([, text]) => text !== null));
+    const body = writeYaml(
+      holder === undefined ? { apiVersion: 'v1', kind, metadata: { name }, ...spec } : storedForm({ ...holder, spec }),
+    );
     await save(sentIn({ body, query: {} }), this.kit);
   }
 }

@@ -37,24 +37,31 @@ export class ManifestFolder {
   async put(object: RawObject, document: string): Promise<void> {
     const key = keyOf(object);
     const known = this.kit.store.get(key);
-    const file = await (known === undefined ? this.newFile(object) : this.fileOf(known));
+    const file = await (known === undefined ? this.newFile(object) : this.fileAt(placeOf(known)));
     const name = path.basename(file);
     const text = await readText(file);
     const isJson = /\.json$/i.test(file) && readYaml(text).documents.length <= 1 && known !== undefined;
     const stored = isJson ? JSON.stringify(readYaml(document).documents[0]?.value, null, 2) : document;
     const edited =
-      known === undefined ? withDocumentAdded(text, stored) : withDocument(text, { key, file: name }, stored);
+      known === undefined ? withDocumentAdded(text, stored) : withDocument(text, { keys: [key], file: name }, stored);
     await writeText(file, edited);
     await this.takesEffect(name, () => sameObject(this.kit.store.get(key), object));
   }
 
   async remove(objects: readonly RawObject[]): Promise<void> {
     const { store } = this.kit;
-    for (const object of objects) {
-      const file = await this.fileOf(object);
-      const left = withDocument(await readText(file), { key: keyOf(object), file: path.basename(file) }, null);
-      const isOnlyFile = (await this.root()).file !== null;
-      await (left.trim() === '' && !isOnlyFile ? rm(file).catch(unwritable(file)) : writeText(file, left));
+    const root = await this.root();
+    // All files are edited in memory first, so that a refusal changes none of them.
+    const edits: { place: string; file: string; left: string }[] = [];
+    for (const [place, some] of Map.groupBy(objects, placeOf)) {
+      const file = await this.fileAt(place);
+      const left = withDocument(await readText(file), { keys: some.map(keyOf), file: path.basename(file) }, null);
+      edits.push({ place, file, left });
+    }
+    for (const { place, file, left } of edits) {
+      if (left.trim() !== '' || root.file !== null) await writeText(file, left);
+      // Of a link, only the link is removed.
+      else await rm(path.join(root.folder, place)).catch(unwritable(file));
     }
     const hasLeft = (object: RawObject): boolean => placeOf(store.get(keyOf(object))) !== placeOf(object);
     await this.takesEffect('its file', () => objects.every(hasLeft));
@@ -79,9 +86,9 @@ export class ManifestFolder {
     return (await stat(real)).isDirectory() ? { folder: real, file: null } : { folder: path.dirname(real), file: real };
   }
 
-  private async fileOf(object: RawObject): Promise<string> {
-    return realpath(path.join((await this.root()).folder, placeOf(object))).catch(() => {
-      throw new ApiError(409, `${placeOf(object)} has just been moved or deleted; try again`);
+  private async fileAt(place: string): Promise<string> {
+    return realpath(path.join((await this.root()).folder, place)).catch(() => {
+      throw new ApiError(409, `${place} has just been moved or deleted; try again`);
     });
   }
 
@@ -145,7 +152,7 @@ async function writeText(file: string, text: string): Promise<void> {
   // The operator skips names that begin with a dot.
   const draft = path.join(path.dirname(file), `.admin-api-${process.pid}.tmp`);
   try {
-    await writeFile(draft, text, { mode });
+    await writeFile(draft, text, { mode, flush: true });
     await rename(draft, file);
   } catch (error) {
     await rm(draft, { force: true }).catch(() => null);

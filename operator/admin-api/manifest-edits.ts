@@ -4,39 +4,50 @@
 import { keyOf } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
 import { documentTexts, readYaml } from '#operator/sources/yaml.ts';
+import { isMapping } from './forms.ts';
 import { ApiError } from './route.ts';
 
 export function withDocumentAdded(text: string, document: string): string {
   return text.trim() === '' ? ended(document) : `${ended(text)}---\n${ended(document)}`;
 }
 
-/** Replaces every document that defines the object, or removes it if `document` is null. `file` is for messages. */
+/** Replaces every document that defines the objects, or removes it if `document` is null. `file` is for messages. */
 export function withDocument(
   text: string,
-  { key, file }: { key: string; file: string },
+  { keys, file }: { keys: readonly string[]; file: string },
   document: string | null,
 ): string {
-  const parts = documentTexts(text);
-  const keys = parts.map(keysIn);
-  const first = keys.findIndex((some) => some.includes(key));
-  if (first === -1) {
+  const wanted = new Set(keys);
+  const parts = documentTexts(text).map((part) => ({ part, ...contentsOf(part) }));
+  const hits = new Set(parts.filter((one) => one.keys.some((key) => wanted.has(key))));
+  const found = new Set([...hits].flatMap((one) => one.keys));
+  if (keys.some((key) => !found.has(key))) {
     throw new ApiError(409, `${file} has changed or cannot be parsed; correct it, or try again`);
   }
-  if (keys.some((some) => some.includes(key) && some.length > 1)) {
+  if (found.size > wanted.size || [...hits].some(({ hasMore }) => hasMore)) {
     throw new ApiError(
       409,
       `${file} defines the object in a list; edit that file, or separate its objects with \`---\``,
     );
   }
-  const edited = parts.map((part, index) => {
-    if (keys[index]?.includes(key) !== true) return part;
-    return document === null || index !== first ? '' : `${index === 0 ? '' : '---\n'}${ended(document)}`;
+  const [first] = hits;
+  const edited = parts.map((one, index) => {
+    if (!hits.has(one)) return one.part;
+    return document === null || one !== first ? '' : `${index === 0 ? '' : '---\n'}${ended(document)}`;
   });
   return text.includes('\r\n') ? edited.join('').replaceAll('\n', '\r\n') : edited.join('');
 }
 
-function keysIn(part: string): string[] {
-  return readYaml(part).documents.flatMap(({ value }) => readDocument(value, '').objects.map(keyOf));
+/** `hasMore`: it is a list that may have entries which are not read here, such as a Deployment. */
+function contentsOf(part: string): { keys: string[]; hasMore: boolean } {
+  const values = readYaml(part).documents.map(({ value }) => value);
+  const read = values.map((value) => readDocument(value, ''));
+  const isList =
+    values.length > 1 || values.some((value) => Array.isArray(value) || (isMapping(value) && 'items' in value));
+  return {
+    keys: read.flatMap(({ objects }) => objects.map(keyOf)),
+    hasMore: isList && read.some(({ findings }) => findings.length > 0),
+  };
 }
 
 function ended(text: string): string {
