@@ -9,7 +9,7 @@ const count = (value: number): string => value.toLocaleString('en-US');
 export const tracingRows = [
   [
     'spans that wait for a collector, per data thread',
-    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all collectors of HTTPServers together`,
+    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all collectors of HTTPServers together, and each leaves as much free as it takes`,
     `\`tracing.batchLimits.maxQueueSize\`, up to ${count(largestBatchLimits.maxQueueSize)}`,
     'the spans of further requests are dropped; `easegress_spans_dropped_total`',
   ],

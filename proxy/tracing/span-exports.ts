@@ -19,6 +19,8 @@ export interface ExportKit {
 interface OpenQueue {
   readonly queue: ExportQueue<SpanFacts>;
   wasUsed: boolean;
+  /** Spans of objects that are queued or under way. */
+  waiting: number;
 }
 
 /** For all collectors of objects together. That of the proxy has its own queue, which tenants' collectors cannot fill. */
@@ -45,11 +47,13 @@ export class SpanExports {
   add(destination: Destination, service: Service, spans: readonly SpanFacts[]): boolean {
     const open = this.open(destination, service);
     open.wasUsed = true;
-    if (open.queue.room < spans.length || (!destination.isOfProxy && this.waiting >= maxWaitingSpans)) {
+    // A queue takes no more than it leaves free, so collectors that are down cannot take the room of all others.
+    const hasItsShare = !destination.isOfProxy && open.waiting + spans.length > maxWaitingSpans - this.waiting;
+    if (open.queue.room < spans.length || hasItsShare) {
       this.kit.counted(0, spans.length);
       return false;
     }
-    if (!destination.isOfProxy) this.waiting += spans.length;
+    if (!destination.isOfProxy) this.addWaiting(open, spans.length);
     for (const span of spans) open.queue.add(span);
     return true;
   }
@@ -63,16 +67,25 @@ export class SpanExports {
     // A batch of Jaeger names one service.
     const isOfService = destination.collector.protocol.startsWith('jaeger');
     const key = isOfService ? destination.key + JSON.stringify(service) : destination.key;
-    let open = this.queues.get(key);
-    if (open === undefined) {
-      this.prepare();
-      this.queues.set(key, (open = { queue: this.newQueue(destination), wasUsed: true }));
-      this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
-    }
+    const known = this.queues.get(key);
+    if (known !== undefined) return known;
+    this.prepare();
+    const queue = this.newQueue(destination, (spans) => this.addWaiting(open, -spans));
+    const open: OpenQueue = { queue, wasUsed: true, waiting: 0 };
+    this.queues.set(key, open);
+    this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
     return open;
   }
 
-  private newQueue({ collector, limits, isOfProxy }: Destination): ExportQueue<SpanFacts> {
+  private addWaiting(open: OpenQueue, spans: number): void {
+    open.waiting += spans;
+    this.waiting += spans;
+  }
+
+  private newQueue(
+    { collector, limits, isOfProxy }: Destination,
+    left: (spans: number) => void,
+  ): ExportQueue<SpanFacts> {
     const { log, counted, outbound } = this.kit;
     const { protocol } = collector;
     // Path and query may hold a key.
@@ -83,7 +96,7 @@ export class SpanExports {
       limits: protocol === 'jaeger-agent' ? { ...limits, maxExportBatchSize: spansPerDatagram } : limits,
       encode: async (batch) => (await import('./encode.ts')).encodeSpans(batch, protocol),
       counted: (sent, dropped) => {
-        if (!isOfProxy) this.waiting -= sent + dropped;
+        if (!isOfProxy) left(sent + dropped);
         counted(sent, dropped);
       },
       troubled(error) {

@@ -37,6 +37,8 @@ export interface SpanFacts {
 
 const shortestFilterMs = 1;
 const longestText = 1024;
+/** Collectors refuse a batch that is too large, with the spans of all objects in it. */
+const longestName = 256;
 const knownMethods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH', 'QUERY']);
 
 /** A client's mistake or disconnection is no failure of the gateway. */
@@ -51,7 +53,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): SpanFacts[
   const time = startOf(record);
   // Times in pipelines are on the monotonic clock.
   const epoch = time + record.durationMs - processNow();
-  const route = routeOf(trace.path);
+  const route = routeOf(trace.path).slice(0, longestName);
   const spans: SpanFacts[] = [
     {
       service,
@@ -59,7 +61,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): SpanFacts[
       spanId: trace.spanId,
       parentId: copied(trace.parentId),
       kind: 'server',
-      name: trace.path?.tracing?.spanName ?? `${methodName(record.method)} ${route}`.trimEnd(),
+      name: trace.path?.tracing?.spanName?.slice(0, longestName) ?? `${methodName(record.method)} ${route}`.trimEnd(),
       time,
       durationMs: record.durationMs,
       attributes: requestAttributes(record, route, trace.isSampled),
