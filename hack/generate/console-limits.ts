@@ -30,5 +30,6 @@ export function consoleRows(size: (bytes: number) => string): Row[] {
       'the rest is not drawn; failing routes and servers come first',
     ),
     ...sampleRows,
+    row('different filters of those who see the requests of the same namespaces', [most.tenantFilters], '429'),
   ];
 }

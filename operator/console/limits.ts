@@ -13,6 +13,8 @@ export const consoleLimits = {
   linkSecrets: 256,
   /** In the rules of one person, for one kind and namespace. */
   resourceNames: 256,
+  /** Of live samples, for the viewers of the same namespaces together. */
+  tenantFilters: 8,
   graphRoutes: 100,
   graphPools: 100,
   graphServersOfPool: 8,

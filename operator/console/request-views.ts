@@ -1,11 +1,13 @@
 // The last failures and the live sample. Proxies have redacted them; this file removes what the viewer may not see.
 
 import { z } from 'zod';
+import { parseFilter, type RequestFilter } from '#proxy/contract/request-filter.ts';
 import { shownFailures } from '#proxy/contract/seen-requests.ts';
 import { readFailures, readSample } from '#operator/why/requests.ts';
 import type { Sample, ShownRequest, Silent } from '#operator/why/types.ts';
 import type { RequestList, RequestRow } from './api.ts';
 import { maySee } from './catalogue.ts';
+import { consoleLimits } from './limits.ts';
 import { coverageOf } from './listing.ts';
 import { Refusal } from './refusal.ts';
 import type { ViewContext } from './source.ts';
@@ -24,8 +26,38 @@ export async function listFailures(
 export async function listSample(context: ViewContext, { filter }: z.infer<typeof sampleQuery>): Promise<RequestList> {
   requireTraffic(context);
   const sample = await sampleFor(context, filter);
+  const { rights } = context;
+  const requests = asksAboutServers(parseFilter(filter))
+    ? sample.requests.filter(({ pipelineObjects }) => maySee(rights, { origins: pipelineObjects }))
+    : sample.requests;
   // The counts of other tenants' matches would tell what their requests contain.
-  return listOf(context, sample, context.rights.allTraffic ? sample.counts.dropped + sample.counts.skipped : 0);
+  const dropped = rights.allTraffic ? sample.counts.dropped + sample.counts.skipped : 0;
+  return listOf(context, { requests, missing: sample.missing }, dropped);
+}
+
+/** With such a filter, a match would tell what rowOf() hides from those who may not get the pipeline. */
+function asksAboutServers(filter: RequestFilter): boolean {
+  if ('parts' in filter) return filter.parts.some(asksAboutServers);
+  if ('part' in filter) return asksAboutServers(filter.part);
+  return 'field' in filter && (filter.field === 'server' || filter.field === 'attempts');
+}
+
+/** After this time without a question, proxies give the place of a filter to another one. */
+const followedMs = 4_000;
+/** Per operator, the filters of tenants that proxies follow. */
+const followed = new WeakMap<object, readonly { tenant: string; filter: string; at: number }[]>();
+
+/** Proxies follow few filters at a time, so one tenant must not take them all. */
+function claimFilter({ control, now }: ViewContext, tenant: string, filter: string): void {
+  const at = now();
+  const others = (followed.get(control) ?? []).filter(
+    (one) => Math.abs(at - one.at) < followedMs && (one.tenant !== tenant || one.filter !== filter),
+  );
+  const most = consoleLimits.tenantFilters;
+  if (others.filter((one) => one.tenant === tenant).length >= most) {
+    throw new Refusal(429, `Your namespaces already have ${most} different filters in use. Close a live sample.`);
+  }
+  followed.set(control, [...others, { tenant, filter, at }]);
 }
 
 function requireTraffic({ rights }: ViewContext): void {
@@ -37,9 +69,12 @@ function requireTraffic({ rights }: ViewContext): void {
 }
 
 /** A tenant gets a sample of their own namespace, so that busier tenants do not crowd their requests out. */
-async function sampleFor({ control, catalogue, rights }: ViewContext, filter: string): Promise<Sample> {
+async function sampleFor(context: ViewContext, filter: string): Promise<Sample> {
+  const { control, catalogue, rights } = context;
   const own = rights.allTraffic ? [] : catalogue.objects.filter((object) => rights.traffic(object));
-  const [namespace, another] = new Set(own.map((object) => object.namespace));
+  const namespaces = [...new Set(own.map((object) => object.namespace))].toSorted();
+  if (!rights.allTraffic) claimFilter(context, namespaces.join(), filter.trim());
+  const [namespace, another] = namespaces;
   const scoped = namespace !== undefined && another === undefined ? { scope: { namespace } } : {};
   let sample = await readSample(control, { filter, ...scoped });
   if ('bad' in sample && sample.bad.field === 'scope') sample = await readSample(control, { filter });
