@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { listenerUnit, ownerUnit, ruleUnit } from '#test/support/units.ts';
+import { listenerUnit, ownerUnit, pipelineUnit, ruleUnit } from '#test/support/units.ts';
 import type { AnyUnit, HostMatch, PathContent } from '#proxy/contract/units.ts';
-import { exampleRequests, routeLines } from './start-lines.ts';
+import { exampleRequests, isRoutine, routeLines } from './start-lines.ts';
 
 const listener = 'listener/default/*:8080';
 const sample = ruleUnit('x', [null]);
@@ -43,6 +43,37 @@ describe('what npm start prints', () => {
     const headers = [{ key: 'X-FaaS-Func-Name', values: ['hello'], regexp: '' }];
     const lines = routeLines(units([], [path({ pathPrefix: '/hi', pipeline }), path({ headers, pipeline })]), [0]);
     expect(lines.slice(1)).toEqual(['  * /hi… → function default/hello']);
+  });
+
+  it('prefers the lowest port, and pipelines with few filters', () => {
+    const other = 'listener/default/*:8082';
+    const all = [
+      listenerUnit(other, { port: 8082 }),
+      ownerUnit('owner/admin', other, { rules: ['rule/admin'] }),
+      ruleUnit('rule/admin', [], { hosts: [], paths: [path({ pipeline: 'pipeline/admin' })] }),
+      pipelineUnit('pipeline/limited', ['a', 'b']),
+      pipelineUnit('pipeline/hello', ['a']),
+      ...units(
+        [],
+        ['limited', 'hello'].map((name) => path({ path: `/${name}`, pipeline: `pipeline/${name}` })),
+      ),
+    ];
+    expect(exampleRequests(all, [0])).toEqual([
+      'curl -i http://127.0.0.1:8080/hello',
+      'curl -i http://127.0.0.1:8080/limited',
+      'curl -i http://127.0.0.1:8082/',
+    ]);
+  });
+
+  it.each([
+    ['Pipeline default/a (a.yaml:3): live', true],
+    ['Pipeline default/a (a.yaml:3): pending, 0 of 2 proxies run the current version.', true],
+    ['FunctionSpec default/a (a.yaml:3): live at http://a.localhost:8080/, revision a-00001', true],
+    ['and 80 more', true],
+    ['Pipeline default/a (a.yaml:3): accepted with warnings, spec.x: there is no field `x`; live', false],
+    ['a.yaml:2: the text is not YAML (InvalidYaml)', false],
+  ])('knows whether "%s" can be left out at the start', (line, expected) => {
+    expect(isRoutine(line)).toBe(expected);
   });
 
   it('proposes three requests that get an answer, the last to the last proxy', () => {

@@ -32,12 +32,15 @@ export function exampleRequests(units: readonly AnyUnit[], offsets: readonly num
       (path.methods.length === 0 || path.methods.includes('GET')) &&
       (host === undefined || host.kind === 'exact'),
   );
-  // Prefers routes without a host, which are shorter, and different pipelines, so that the responses differ.
+  // Routes without a host are shorter, the lowest port is usually the main one, and fewer filters refuse less.
+  const filters = new Map(units.map((unit) => [unit.name, unit.kind === 'pipeline' ? unit.content.filters.length : 0]));
+  const filtersOf = ({ path }: Route): number => filters.get(path.pipeline ?? '') ?? 0;
+  const ordered = plain.toSorted(
+    (a, b) =>
+      Number(a.host !== undefined) - Number(b.host !== undefined) || a.port - b.port || filtersOf(a) - filtersOf(b),
+  );
+  // Different pipelines give different responses.
   const seen = new Set<string>();
-  const ordered = [
-    ...plain.filter(({ host }) => host === undefined),
-    ...plain.filter(({ host }) => host !== undefined),
-  ];
   const first = ordered.filter(({ path }) => !seen.has(path.pipeline ?? '') && seen.add(path.pipeline ?? ''));
   const chosen = [...first, ...ordered.filter((route) => !first.includes(route))].slice(0, 3);
   return chosen.map((route, index) => {
@@ -46,6 +49,11 @@ export function exampleRequests(units: readonly AnyUnit[], offsets: readonly num
     const insecure = route.scheme === 'https' ? ' -k' : '';
     return `curl -i${insecure}${host} ${route.scheme}://127.0.0.1:${route.port + more}${target(route.path)}`;
   });
+}
+
+/** Whether a line of the operator only says that an object is live or on its way, or counts further lines. */
+export function isRoutine(line: string): boolean {
+  return /^\w+ \S+(?: \(.*?:\d+\))?: (?:live|pending|deploying)\b|^and \d+ more$/.test(line);
 }
 
 function schemeOf(routes: readonly Route[], port: number): string {

@@ -17,10 +17,12 @@ import { onShutdown } from '#proxy/process/shutdown.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startStandInServices } from '#test/support/stand-in-services.ts';
-import { exampleRequests, routeLines } from './start-lines.ts';
+import { exampleRequests, isRoutine, routeLines } from './start-lines.ts';
 
 const root = join(import.meta.dirname, '..');
 const proxies = 2;
+/** The operator reports the last objects as live shortly after the proxies are ready. */
+const settleMs = 1_500;
 
 export interface StartOptions {
   readonly files: string;
@@ -66,7 +68,10 @@ export async function start(
     [...flags, '--admin', '127.0.0.1:0', '--debug-port', '0', '--function-gateway', '127.0.0.1', '--console'],
     {},
   );
+  let quietUntil = Infinity;
   const printStatus = (line: string): void => {
+    // A line for each object would push the requests to try and the console's link off the screen.
+    if (performance.now() < quietUntil && isRoutine(line)) return;
     // During startup and shutdown it is normal that no proxy is connected.
     if (!/\((?:NoProxy|NoGateway)\)/.test(line)) print(line);
   };
@@ -83,6 +88,7 @@ export async function start(
   const children: Child[] = [];
   for (let n = 1; n <= proxies; n++) children.push(run.use(await startProxy({ n, operator, dir, print })));
   await Promise.race([Promise.all(children.map((child) => ready(child, signal))), aborted(signal)]);
+  quietUntil = performance.now() + settleMs;
   if (!signal.aborted) print(welcome(operator, children, relative(process.cwd(), files)));
 
   const lost = children.map(async (child) => {
