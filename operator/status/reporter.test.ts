@@ -150,4 +150,14 @@ describe('the reporter', () => {
     clock.advance(300);
     expect([lines.length, lines.at(-1)]).toEqual([101, 'and 150 more']);
   });
+
+  it('prints the faults of such a batch first', () => {
+    const { lines, clock, store, reporter, find } = world();
+    const names = ['a', ...Array.from({ length: 120 }, (_, i) => `0-${i}`)];
+    store.apply(names.map((name) => ({ type: 'upsert', object: object(name) })));
+    reporter.update({ objects: store.takeChanges() });
+    find('broken');
+    clock.advance(300);
+    expect(lines[0]).toContain('broken');
+  });
 });

@@ -105,6 +105,10 @@ function hasFault(status: ObjectStatus | null): boolean {
   );
 }
 
+function isFaulty(status: ObjectStatus | null): boolean {
+  return status?.diagnostics.some(({ severity }) => severity !== 'info') ?? false;
+}
+
 function awaitsProxies({ type, status, reason }: Condition): boolean {
   if (type === conditionTypes.ready || type === conditionTypes.routed)
     return status === 'Unknown' || reason === 'NoGateway';
@@ -116,7 +120,11 @@ function objectLines(
   { store, told, edited }: { store: Store; told: Map<string, string>; edited: Set<string> },
 ): string[] {
   const lines: string[] = [];
-  for (const [key, status] of [...changed].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+  const byKey = [...changed].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  // A large batch is cut, so its faults come first.
+  const ordered =
+    byKey.length > mostLines ? byKey.toSorted(([, a], [, b]) => Number(isFaulty(b)) - Number(isFaulty(a))) : byKey;
+  for (const [key, status] of ordered) {
     const [line = ''] = printChanges(new Map([[key, status]]), () => store.get(key)?.location ?? '');
     const anew = edited.delete(key);
     if ((told.get(key) === line && !anew) || (status === null && !told.has(key))) continue;
