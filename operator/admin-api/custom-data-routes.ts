@@ -131,9 +131,10 @@ function kindOf(data: CustomData, name = ''): DataKind {
   return kind;
 }
 
-function validatorOf({ name, jsonSchema = {} }: DataKind): z.ZodType {
+function validatorOf({ name, jsonSchema }: DataKind): z.ZodType {
   try {
-    return z.fromJSONSchema(jsonSchema);
+    // Without `type`, the library would ignore `properties` and `required`.
+    return z.fromJSONSchema({ type: 'object', ...jsonSchema });
   } catch (error) {
     throw new ApiError(400, `the jsonSchema of ${name} cannot be used: ${error instanceof Error ? error.message : ''}`);
   }

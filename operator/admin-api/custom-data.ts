@@ -10,8 +10,8 @@ import { ApiError } from './route.ts';
 
 export const dataKind = z.object({
   name: z.string().regex(/^[a-zA-Z0-9][\w.-]{0,252}$/, 'expected up to 253 letters, digits, `-`, `_` and `.`'),
-  idField: z.string().optional(),
-  jsonSchema: z.record(z.string(), z.unknown()).optional(),
+  idField: z.string().nullish(),
+  jsonSchema: z.record(z.string(), z.unknown()).nullish(),
 });
 
 export type DataKind = z.infer<typeof dataKind>;

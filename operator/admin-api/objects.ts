@@ -99,7 +99,9 @@ export async function save(sent: Sent, { store, folder, compiling }: ObjectKit):
       `${title}: ${placeholder}: no stored secret belongs to this placeholder; send the value itself`,
     );
   }
-  const errors = newFindings(errorsOf(object, compiling), known === undefined ? [] : errorsOf(known, compiling));
+  const found = newFindings(errorsOf(object, compiling), known === undefined ? [] : errorsOf(known, compiling));
+  // Easegress ignores misspelt fields, and its own examples have some. As in a new file, they only get a warning.
+  const errors = known === undefined && object.imported ? found.filter(({ severity }) => severity === 'error') : found;
   if (errors.length > 0) {
     const lines = errors.map(
       ({ path, message }) => `${title}: ${path === '' ? '' : `${path}: `}${withoutEffect(message)}`,

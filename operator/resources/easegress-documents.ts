@@ -13,11 +13,15 @@ export interface Counterpart {
 /** What the gateway does without such an object. */
 const needless: Readonly<Record<string, string>> = {
   IngressController: 'Ingresses are served without it, and `--ingress-ports` and `--ingress-class` take its settings',
-  StatusSyncController: '`easegress status` shows the status of objects without it',
+  StatusSyncController: '`easegress status` shows the status of objects without it, and `easegress top` their figures',
   RawConfigTrafficController: 'objects are served without it',
   TrafficController: 'objects are served without it',
-  EaseMonitorMetrics: 'proxies have their metrics at `/metrics`, for Prometheus',
+  EaseMonitorMetrics:
+    'proxies have their metrics at `/metrics`, for Prometheus, and `--easegress-metrics` adds the names of Easegress',
 };
+
+const customData =
+  'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter; for a gateway with `--api-addr`, `easegress apply` stores the document';
 
 /** What takes the place of such an object. */
 const replaced: Readonly<Record<string, string>> = {
@@ -30,8 +34,8 @@ const replaced: Readonly<Record<string, string>> = {
   MQTTProxy: 'keep the MQTT broker reachable without this gateway',
   WAFController: 'keep a web application firewall in front of this gateway',
   AIGatewayController: 'send requests to the provider with a `Proxy`, and set the API key with a `RequestAdaptor`',
-  CustomDataKind: 'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter',
-  CustomData: 'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter',
+  CustomDataKind: customData,
+  CustomData: customData,
   HTTPPipeline: 'this kind is from Easegress 1; write it as a Pipeline',
   WebSocketServer: 'use an HTTPServer and a `Proxy`, which carry WebSockets',
   FilterSpec: 'write it as a Filter, and name it in `filterRef` of a Pipeline',

@@ -79,6 +79,17 @@ describe('the admin API', () => {
     expect(await readdir(gateway.dir)).not.toContain('pipeline-new.yaml');
   });
 
+  it("takes a misspelt field in a new object of Easegress's form, but not in a manifest or as a change", async () => {
+    const spec = { filters: [mock('')], flwo: [] };
+    const slip = JSON.stringify({ kind: 'Pipeline', name: 'slip', ...spec });
+    expect((await api('POST /objects', slip)).status).toBe(201);
+    expect((await api('GET /conditions/slip')).text).toContain('did you mean `flow`');
+    expect((await api('PUT /objects/slip', slip)).status).toBe(200);
+    expect((await api('PUT /objects/hello', slip.replace('slip', 'hello'))).status).toBe(400);
+    const manifest = { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'Pipeline', metadata: { name: 'm' }, spec };
+    expect((await api('POST /objects', JSON.stringify(manifest))).status).toBe(400);
+  });
+
   it('changes only the document of the object, and keeps secrets that it has redacted', async () => {
     const shown = await api('GET /objects/signed');
     expect([shown.text, (await api('GET /objects?kind=all')).text].join()).not.toContain(canary);
@@ -187,6 +198,24 @@ describe('apply, get, describe and delete', () => {
     expect((await runCommand(getCommand, ['-n', 'team', ...server])).err).toBe(
       'there are no objects in the namespace team\n',
     );
+  });
+
+  it('apply custom data, and check it against a schema without `type`', async () => {
+    const kind =
+      'kind: CustomDataKind\nname: plans\nidField:\njsonSchema: { properties: { seats: { type: integer } } }\n';
+    const apply = (seats: string) =>
+      runCommand(
+        applyCommand,
+        ['-f', '-', ...server],
+        `${kind}---\nkind: CustomData\nname: plans\nlist: [{ name: gold, seats: ${seats} }]\n`,
+      );
+    expect(await apply('5')).toEqual({
+      code: 0,
+      out: 'create CustomDataKind plans successfully\napply CustomData plans successfully\n',
+      err: '',
+    });
+    expect(await apply('many')).toMatchObject({ code: 1, err: expect.stringContaining('gold does not fit') });
+    expect((await api('GET /customdata/plans')).json()).toEqual([{ name: 'gold', seats: 5 }]);
   });
 
   it('apply nothing from a file with a typo, and say what to do without a gateway', async () => {

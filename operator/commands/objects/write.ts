@@ -21,9 +21,15 @@ interface Document {
 
 interface Input {
   readonly documents: Document[];
+  /** Null for `delete`, which does not take custom data. */
+  readonly data: DataDocument[] | null;
   readonly errors: string[];
   readonly warnings: string[];
 }
+
+const dataDocument = z.looseObject({ kind: z.enum(['CustomDataKind', 'CustomData']), name: z.string() });
+
+type DataDocument = z.infer<typeof dataDocument>;
 
 const listed = z.union([
   z.array(z.unknown()),
@@ -34,8 +40,14 @@ export async function applyCommand(argv: readonly string[], terminal: Terminal):
   const { server, namespace, files, words } = readObjectArguments(argv, terminal);
   if (files.length === 0 || words.length > 0)
     throw new SettingsError('name the manifests with -f, or -f - for standard input');
-  const documents = await readDocuments(files, terminal);
+  const data: DataDocument[] = [];
+  const documents = await readDocuments(files, terminal, data);
   if (documents === null) return 1;
+  let code = 0;
+  for (const one of data) {
+    if (!(await report(applyData(server, one), { kind: one.kind, name: one.name, action: 'apply' }, terminal)))
+      code = 1;
+  }
   const applied: RawObject[] = [];
   for (const { object, text: body } of documents) {
     const query = { kind: object.kind, namespace };
@@ -53,7 +65,23 @@ export async function applyCommand(argv: readonly string[], terminal: Terminal):
     const shown = findings.filter(({ severity }) => severity !== 'info');
     terminal.err(lines(shown.map((finding) => `${kind} ${name}: ${findingLine(finding)}`)));
   }
-  return applied.length === documents.length ? 0 : 1;
+  return applied.length === documents.length ? code : 1;
+}
+
+async function applyData(server: string, document: DataDocument): Promise<string> {
+  const body = JSON.stringify(document);
+  if (document.kind === 'CustomData') {
+    await callApi(server, ['customdata', document.name, 'items'], { method: 'POST', body });
+    return 'apply';
+  }
+  try {
+    await callApi(server, ['customdatakinds'], { method: 'PUT', body });
+    return 'update';
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.status !== 404) throw error;
+    await callApi(server, ['customdatakinds'], { method: 'POST', body });
+    return 'create';
+  }
 }
 
 export async function deleteCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
@@ -101,15 +129,19 @@ async function report(
 }
 
 /** Null if a document cannot be read, so that a typo does not leave half a change behind. */
-async function readDocuments(places: readonly string[], terminal: Terminal): Promise<Document[] | null> {
-  const input: Input = { documents: [], errors: [], warnings: [] };
+async function readDocuments(
+  places: readonly string[],
+  terminal: Terminal,
+  data: Input['data'] = null,
+): Promise<Document[] | null> {
+  const input: Input = { documents: [], data, errors: [], warnings: [] };
   for (const file of (await Promise.all(places.map(filesAt))).flat()) {
     const decoded = decodeText(await (file === '-' ? terminal.stdin() : readFile(file)));
     if ('text' in decoded) readText(decoded.text, file, input);
     else input.errors.push(`${file}: ${decoded.message}`);
   }
   const { documents, errors, warnings } = input;
-  if (documents.length + errors.length === 0)
+  if (documents.length + (data?.length ?? 0) + errors.length === 0)
     errors.push(`${places.join(', ')}: there are no objects; correct the path after -f`);
   terminal.err(lines([...warnings.map((line) => `warning: ${line}`), ...errors.map((line) => `error: ${line}`)]));
   return errors.length === 0 ? documents : null;
@@ -128,6 +160,11 @@ function readText(whole: string, file: string, input: Input): void {
     for (const { value } of readYaml(part).documents) {
       const items = listed.safeParse(value).data;
       for (const item of items ?? [value]) {
+        const { data } = dataDocument.safeParse(item);
+        if (data !== undefined && input.data !== null) {
+          input.data.push(data);
+          continue;
+        }
         const { objects, findings } = readDocument(item, '');
         const [object] = objects;
         // The gateway reports the findings of objects that can be sent.
