@@ -21,10 +21,12 @@ const planned = [...filterSchemas.values()].filter((schema) => schema.status ===
 
 async function samples(): Promise<RawObject[]> {
   const objects: RawObject[] = [];
-  await using source = fileSource(path.join(root, 'config/samples'));
-  await source.start((events) => {
-    for (const event of events) if (event.type === 'upsert') objects.push(event.object);
-  });
+  for (const folder of ['config/samples', 'config/cluster-samples']) {
+    await using source = fileSource(path.join(root, folder));
+    await source.start((events) => {
+      for (const event of events) if (event.type === 'upsert') objects.push(event.object);
+    });
+  }
   return objects;
 }
 

@@ -89,7 +89,10 @@ describe('functions in a cluster', { timeout: 240_000 }, () => {
   });
 
   it('scales a container to zero, answers 50 simultaneous requests from there, and deletes its workloads', async () => {
-    const text = (await sample('container.yaml')).replace('idleTimeout: 60s', 'idleTimeout: 3s');
+    const text = (await readFile(join(root, 'config/cluster-samples/container-function.yaml'), 'utf8')).replace(
+      'idleTimeout: 60s',
+      'idleTimeout: 3s',
+    );
     await space.apply(text.replace(/image: .*/, `image: ${inject('cluster').echo}`));
     await waitFor('sleepy', 'condition=Ready');
     const own = (kinds: string) =>

@@ -11,9 +11,9 @@ import { startWorld, type World } from '#test/support/world.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
-const samples = readdirSync(path.join(root, 'config/samples/functions'))
-  .filter((name) => name !== 'container.yaml')
-  .map((name) => [name, read(`config/samples/functions/${name}`)] as const);
+const samples = readdirSync(path.join(root, 'config/samples/functions')).map(
+  (name) => [name, read(`config/samples/functions/${name}`)] as const,
+);
 
 /** The YAML blocks of a page that are whole objects. */
 const objectsIn = (page: string): string[] =>
