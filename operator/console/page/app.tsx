@@ -107,7 +107,7 @@ function Tabs(props: { readonly view: string; readonly overview: Overview | null
           <a href={linkTo(view)} aria-current={view === props.view && 'page'}>
             {title}
             {number > 0 && (
-              <span class="badge error">
+              <span class={`badge ${view === 'objects' ? 'error' : 'warning'}`}>
                 {count(number)}
                 <span class="unseen"> with problems</span>
               </span>

@@ -21,15 +21,20 @@ const rowHeight = 52;
 const nodeHeight = 42;
 const headHeight = 30;
 const gap = 124;
-const minWidth = 1080;
+const minWidth = 1180;
 /** How the columns share the width that the gaps leave. */
-const shares = [0.14, 0.28, 0.22, 0.17, 0.19];
+const shares = [0.17, 0.29, 0.19, 0.15, 0.2];
 
-export function TrafficGraphView({ graph, focus }: { readonly graph: TrafficGraph; readonly focus: string }) {
+export function TrafficGraphView(props: {
+  readonly graph: TrafficGraph;
+  readonly focus: string;
+  readonly slowFirst: boolean;
+}) {
+  const { graph, focus, slowFirst } = props;
   const holder = useRef<HTMLDivElement>(null);
   const [pointed, setPointed] = useState('');
   const width = Math.max(minWidth, useWidth(holder));
-  const { nodes, edges, rows } = useMemo(() => layOutTraffic(graph), [graph]);
+  const { nodes, edges, rows } = useMemo(() => layOutTraffic(graph, slowFirst), [graph, slowFirst]);
   const widthOf = (column: number): number => (shares[column] ?? 0) * (width - gap * (columns.length - 1));
   const leftOf = (column: number): number => (column === 0 ? 0 : rightOf(column - 1) + gap);
   const rightOf = (column: number): number => leftOf(column) + widthOf(column);
@@ -49,13 +54,13 @@ export function TrafficGraphView({ graph, focus }: { readonly graph: TrafficGrap
             const { edge, from, to, labelRow } = placed;
             const [start, end] = [rightOf(from.column), leftOf(to.column)];
             // The edge bends at the end that has no figures.
-            const bend = labelRow === to.row ? start : end - 36;
+            const bend = labelRow === null ? start + 11 : labelRow === to.row ? start + 18 : end - 18;
             const [y1, y2] = [middleOf(from.row), middleOf(to.row)];
             const weight = busiest > 0 ? (edge.traffic?.rate ?? 0) / busiest : 0;
             return (
               <g class={`edge ${toneOf(edge.traffic)} ${lit.size > 0 && !lit.has(placed) ? 'faded' : ''}`}>
                 <title>{`${from.node.label} → ${to.node.label}: ${trafficText(edge.traffic)}`}</title>
-                <path d={elbow([start, y1], bend + 18, [end, y2])} stroke-width={1.25 + 2.25 * Math.sqrt(weight)} />
+                <path d={elbow([start, y1], bend, [end, y2])} stroke-width={1.25 + 2.25 * Math.sqrt(weight)} />
                 {labelRow !== null && edge.traffic !== null && (
                   <EdgeFigures
                     traffic={edge.traffic}

@@ -28,3 +28,15 @@ test('puts failing routes first and idle ones last', () => {
     a: 2,
   });
 });
+
+test('puts slow routes first on request', () => {
+  const slow = { ...node('route', 'b'), traffic: { rate: 1, errorRate: 0, failureRate: 0, p50: 1, p99: 900 } };
+  const { nodes } = layOutTraffic({ nodes: [node('route', 'a', 1, 1), slow], edges: [] }, true);
+  expect(nodes.map((placed) => placed.node.id)).toEqual(['b', 'a']);
+});
+
+test('keeps a second listener for the same routes next to the first', () => {
+  const nodes = [...others, node('listener', 'tls'), ...['a', 'b', 'c'].map((id) => node('route', id))];
+  const layout = layOutTraffic({ nodes, edges: [...edges, { from: 'tls', to: 'a', traffic: null }] });
+  expect(layout.nodes.find((placed) => placed.node.id === 'tls')?.row).toBe(1);
+});

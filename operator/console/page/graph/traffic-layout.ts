@@ -31,8 +31,13 @@ export interface TrafficLayout {
 const urgency = { error: 0, warning: 1, ok: 2, idle: 3 };
 const collator = new Intl.Collator('en', { numeric: true });
 
-export function layOutTraffic(graph: Pick<TrafficGraph, 'nodes' | 'edges'>): TrafficLayout {
-  const sorted = graph.nodes.toSorted(inReadingOrder);
+export function layOutTraffic(graph: Pick<TrafficGraph, 'nodes' | 'edges'>, slowFirst = false): TrafficLayout {
+  const sorted = graph.nodes.toSorted(
+    (a, b) =>
+      columns.indexOf(a.kind) - columns.indexOf(b.kind) ||
+      (slowFirst ? slowness(b) - slowness(a) : 0) ||
+      byUrgency(a, b),
+  );
   const leaving = Map.groupBy(graph.edges, ({ from }) => from);
   const placed = new Map<string, PlacedNode>();
   const parents = new Map<string, string>();
@@ -50,20 +55,32 @@ export function layOutTraffic(graph: Pick<TrafficGraph, 'nodes' | 'edges'>): Tra
       isFirst = false;
     }
   };
-  for (const node of sorted) if (!placed.has(node.id)) place(node, rows);
+  // A second listener for the same routes, as for HTTP and HTTPS, stays next to the first one.
+  const startRow = (node: GraphNode): number => {
+    const targets = leaving.get(node.id)?.map(({ to }) => placed.get(to)?.row ?? -1) ?? [-1];
+    if (node.kind !== 'listener' || targets.includes(-1)) return rows;
+    const taken = new Set([...placed.values()].filter(({ column }) => column === 0).map(({ row }) => row));
+    let row = Math.min(...targets);
+    while (taken.has(row)) row++;
+    return row;
+  };
+  for (const node of sorted) if (!placed.has(node.id)) place(node, startRow(node));
 
   const edges = graph.edges.flatMap((edge) => {
     const [from, to] = [placed.get(edge.from), placed.get(edge.to)];
     if (from === undefined || to === undefined) return [];
-    const isOnlyExit = leaving.get(edge.from)?.length === 1;
+    const isOnlyExit = from.column > 0 && leaving.get(edge.from)?.length === 1;
     return [{ edge, from, to, labelRow: parents.get(edge.to) === edge.from ? to.row : isOnlyExit ? from.row : null }];
   });
   return { nodes: [...placed.values()], edges, rows };
 }
 
-function inReadingOrder(a: GraphNode, b: GraphNode): number {
+function slowness({ traffic }: GraphNode): number {
+  return traffic?.p99 ?? -1;
+}
+
+function byUrgency(a: GraphNode, b: GraphNode): number {
   return (
-    columns.indexOf(a.kind) - columns.indexOf(b.kind) ||
     urgency[toneOf(a.traffic)] - urgency[toneOf(b.traffic)] ||
     collator.compare(a.label, b.label) ||
     collator.compare(a.id, b.id)

@@ -38,7 +38,11 @@ export function Chart({ title, lines, format, history }: ChartProps) {
     return () => created.destroy();
   }, [width, dark]);
   useLayoutEffect(() => {
-    plot.current?.setData([history.map(({ time }) => time), ...lines.map(({ of }) => history.map(of))]);
+    // A red line along the axis would look like a problem.
+    const series = lines
+      .map(({ of }) => history.map(of))
+      .map((values) => (values.some(Boolean) ? values : values.map(() => null)));
+    plot.current?.setData([history.map(({ time }) => time), ...series]);
   }, [history, width, dark]);
   const point = history.at(pointed ?? -1);
   return (
@@ -53,7 +57,10 @@ export function Chart({ title, lines, format, history }: ChartProps) {
           })}
         </div>
       </header>
-      <div class="chart" ref={holder} role="img" aria-label={`${title} over time`} />
+      <div class="chart-area">
+        <div class="chart" ref={holder} role="img" aria-label={`${title} over time`} />
+        {!history.some(({ rate }) => rate > 0) && <p class="chart-note">Waiting for requests</p>}
+      </div>
     </section>
   );
 }

@@ -3,7 +3,7 @@
 import type { NodeFigures, Percentile, WindowName } from '#operator/console/api.ts';
 import { bytes, clock, count, duration, failureShare, rate, refusalRate, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
-import { Card, Facts, Notice } from './basics.tsx';
+import { Card, Facts } from './basics.tsx';
 import { Chart, type Line } from './chart.tsx';
 
 const rateLines: readonly Line[] = [
@@ -13,11 +13,13 @@ const rateLines: readonly Line[] = [
 ];
 const latencyLines: readonly Line[] = [{ label: 'Mean', color: 'accent', of: (point) => point.meanMs }];
 
+const leastPoints = 8;
+
 export function FigureSummary({ figures, window }: { readonly figures: NodeFigures; readonly window: WindowName }) {
-  const { windows, latency, history, requests } = figures;
-  if (requests === 0) {
-    return <Notice tone="info">No request has arrived here yet. Send one, and it appears within seconds.</Notice>;
-  }
+  const { windows, latency, requests } = figures;
+  // The charts begin with the first request, so that new traffic does not end up in a corner.
+  const first = figures.history.findIndex((point) => point.rate > 0);
+  const history = figures.history.slice(Math.max(0, Math.min(first, figures.history.length - leastPoints)));
   const rates = windows[window];
   return (
     <div class="summary">
@@ -51,7 +53,7 @@ function failureNote({ failingForSeconds, history }: NodeFigures): string {
   const minutes = Math.round(failingForSeconds / 60);
   // The history only goes back 15 minutes.
   if (minutes >= 15) return 'for 15 min or more';
-  return failingForSeconds < 60 ? 'began within a minute' : `began ${minutes} min ago`;
+  return failingForSeconds < 60 ? 'for less than 1 min' : `for ${minutes} min`;
 }
 
 const percentiles: readonly (readonly [Percentile, string])[] = [
@@ -67,6 +69,7 @@ const percentiles: readonly (readonly [Percentile, string])[] = [
 export function FigureDetails({ figures }: { readonly figures: NodeFigures }) {
   const { latency, codes, windows } = figures;
   const rates = (name: WindowName): string => `${rate(windows[name].rate)}, ${rate(windows[name].errorRate)} errors`;
+  const none = <p class="padded muted">No recent requests.</p>;
   const times = percentiles.map(([key, name]) => ({ name, value: latency?.[key] ?? 0, tone: '' }));
   const statuses = Object.entries(codes).map(([name, value]) => ({
     name,
@@ -76,11 +79,9 @@ export function FigureDetails({ figures }: { readonly figures: NodeFigures }) {
   }));
   return (
     <div class="columns">
-      <Card title="Percentiles">
-        {latency === null ? <p class="padded muted">No recent requests.</p> : <Bars bars={times} format={duration} />}
-      </Card>
+      <Card title="Percentiles">{latency === null ? none : <Bars bars={times} format={duration} />}</Card>
       <Card title="Status codes" aside="last one to two minutes">
-        <Bars bars={statuses} format={count} />
+        {statuses.length === 0 ? none : <Bars bars={statuses} format={count} />}
       </Card>
       <Card title="Rates and totals">
         <Facts

@@ -42,6 +42,7 @@ function Outcome({ row: { failure, pipeline, server } }: { readonly row: Request
   return (
     <>
       <Badge tone="idle">{failure.layer}</Badge> <Prose text={failure.detail === '' ? failure.code : failure.detail} />
+      {server !== '' && <span class="muted"> · {server}</span>}
     </>
   );
 }
@@ -69,7 +70,10 @@ function RequestDialog({ row, onClose }: { readonly row: RequestRow; readonly on
         facts={[
           ['Failure', failure === null ? '' : <Outcome row={row} />],
           ['Code', failure?.code ?? ''],
-          ['Time', new Date(row.time).toLocaleString('en', { hourCycle: 'h23', timeZoneName: 'short' })],
+          [
+            'Time',
+            new Date(row.time).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' }),
+          ],
           ['Duration', duration(row.durationMs)],
           ['Client', row.client],
           ['Proxy', row.proxy],

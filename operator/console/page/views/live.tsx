@@ -22,7 +22,10 @@ export function LiveView() {
   };
   return (
     <>
-      <Heading title="Live requests" about="A sample as it passes, without bodies, cookies or query values." />
+      <Heading
+        title="Live requests"
+        about="A sample of the current traffic, without bodies, cookies or query values."
+      />
       <form class="card padded stack" onSubmit={submit}>
         <div class="row">
           <input

@@ -88,10 +88,10 @@ function FlowCard({ flow }: { readonly flow: Flow }) {
 }
 
 function Condition({ condition }: { readonly condition: ObjectDetail['conditions'][number] }) {
-  const { status, reason, message } = condition;
+  const { type, status, reason, message } = condition;
   return (
     <>
-      <strong>{status}</strong> <span class="muted">{reason}</span>
+      <strong>{status}</strong> {reason !== type && <span class="muted">{reason}</span>}
       <p>
         <Prose text={message} />
       </p>

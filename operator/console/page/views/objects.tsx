@@ -1,5 +1,5 @@
 import type { Health, ObjectRow, Overview } from '#operator/console/api.ts';
-import { count, plural } from '../format.ts';
+import { count } from '../format.ts';
 import { Badge, Empty, Heading, healthNames, Loaded, Prose } from '../parts/basics.tsx';
 import { Choices, Pager, Search, useListQuery } from '../parts/controls.tsx';
 import { Findings } from '../parts/findings.tsx';
@@ -18,7 +18,7 @@ const columns: readonly Column<ObjectRow>[] = [
     title: 'Findings',
     cell: ({ summary, findings }) => (
       <>
-        <Prose text={summary} /> {findings > 1 && <span class="muted">and {plural(findings - 1, 'other')}</span>}
+        <Prose text={summary} /> {findings > 1 && <span class="muted">(+{findings - 1} more)</span>}
       </>
     ),
   },

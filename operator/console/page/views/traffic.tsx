@@ -1,13 +1,18 @@
 // The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
 
 import type { GraphNode, Overview, TrafficGraph, WindowName } from '#operator/console/api.ts';
-import { duration, failureShare, plural, rate, toneOf } from '../format.ts';
+import { duration, failureShare, plural, qualifiedName, rate, toneOf } from '../format.ts';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Choices } from '../parts/controls.tsx';
 import { FigureDetails, FigureSummary } from '../parts/figures.tsx';
 import { linkTo, linkWith, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
+
+const orders = [
+  ['', 'Failing first'],
+  ['latency', 'Slow first'],
+] as const;
 
 const windows = [
   ['', '1 min'],
@@ -20,6 +25,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
   const chosen = useParam('window');
   const window: WindowName = chosen === '5m' || chosen === '15m' ? chosen : '1m';
   const limit = useParam('routes') === 'more' ? 100 : 20;
+  const order = useParam('order') === 'latency' ? 'latency' : 'failures';
   const graph = useRead('/api/graph', { window, focus, limit });
   const figures = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
   const node = focus === '' ? undefined : figures?.node;
@@ -29,6 +35,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
         title={node === undefined ? 'Traffic' : `${kindNames[node.kind]} ${node.label}`}
         about={focus === '' ? <Scope overview={overview} /> : <Origin node={node} />}
       >
+        <Choices label="Order of routes" param="order" choices={orders} />
         <Choices label="Time window" param="window" choices={windows} />
       </Heading>
       <Loaded reading={graph}>
@@ -47,7 +54,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
                 title="From listener to server"
                 aside="Edges show the rate and P99 · ✕ failed (5xx) · ⊘ refused (4xx)"
               >
-                <TrafficGraphView graph={value} focus={focus} />
+                <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
                 {value.omittedRoutes > 0 && (
                   <div class="pager">
                     {plural(value.omittedRoutes, 'more route is', 'more routes are')} not drawn.
@@ -76,11 +83,20 @@ function Scope({ overview }: { readonly overview: Overview | null }) {
   return <>{`${plural(overview.routes, 'route')} on ${plural(overview.proxies, 'proxy', 'proxies')}`}</>;
 }
 
+/** The filter expression for the requests of a node. Empty if expressions have no field for its kind. */
+function sampleFilter({ id, kind, label }: GraphNode): string {
+  if (kind === 'endpoint') return `server == ${JSON.stringify(label)}`;
+  // The label lacks the namespace, which the expression needs.
+  return kind === 'pipeline' ? `pipeline == ${JSON.stringify(id.replace(/^pipeline\//, ''))}` : '';
+}
+
 function Origin({ node }: { readonly node: GraphNode | undefined }) {
+  const filter = node === undefined ? '' : sampleFilter(node);
   return (
     <span class="row">
       <a href={linkWith({ focus: '' })}>← All traffic</a>
       {node?.object && <ObjectLink object={node.object} />}
+      {filter !== '' && <a href={linkTo('live', { filter })}>Watch its requests</a>}
     </span>
   );
 }
@@ -100,8 +116,10 @@ function Problems({ graph, overview }: { readonly graph: TrafficGraph; readonly 
     <Notice tone={worst === undefined ? 'warning' : 'error'}>
       {worst !== undefined && (
         <>
-          <a href={linkWith({ focus: worst.id })}>{worst.label}</a> fails {failureShare(worst.traffic)} of its requests
-          ({rate(worst.traffic.failureRate)}, P99 {duration(worst.traffic.p99)}).{' '}
+          The route <a href={linkWith({ focus: worst.id })}>{worst.label}</a>
+          {worst.object !== null && ` of ${worst.object.kind} ${qualifiedName(worst.object)}`} fails{' '}
+          {failureShare(worst.traffic)} of its requests ({rate(worst.traffic.failureRate)}, P99{' '}
+          {duration(worst.traffic.p99)}).{' '}
           {failing.length > 1 && `${plural(failing.length - 1, 'more route is', 'more routes are')} failing. `}
           <a href={linkTo('failures', { kind: 'error' })}>See why</a>.{' '}
         </>

@@ -112,12 +112,12 @@ function Explanation({ result: { answer, status, rules, steps, findings } }: { r
       <p class={`notice verdict ${isServed ? 'ok' : 'error'}`} role="status">
         {status !== null && <StatusCode status={status} />} <Prose text={answer} />
       </p>
-      <Findings title="Findings on the way" findings={findings} />
+      <Findings title="Findings of these objects" findings={findings} />
       <div class="columns uneven">
         {steps.length > 0 && (
-          <Card title="The way of the request">
+          <Card title="Path through the gateway">
             <ol class="way">
-              {steps.map(({ layer, label, details, ok, object }) => (
+              {steps.map(({ layer, label, details, ok, object }, index) => (
                 <li class={ok ? 'ok' : 'error'}>
                   <p class="layer">{ok ? layer : `${layer}: problem`}</p>
                   <p>
@@ -128,7 +128,9 @@ function Explanation({ result: { answer, status, rules, steps, findings } }: { r
                       <Prose text={detail} />
                     </p>
                   ))}
-                  {object !== null && <ObjectLink object={object} />}
+                  {object !== null && JSON.stringify(object) !== JSON.stringify(steps[index - 1]?.object) && (
+                    <ObjectLink object={object} />
+                  )}
                 </li>
               ))}
             </ol>
