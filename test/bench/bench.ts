@@ -50,6 +50,8 @@ const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string
   functions: (dir) => measureFunctions(dir, rounds, seconds),
   observer: (dir) => measureObserver(dir, short ? looseFactor : 1),
   tracing: () => measureTracing(short ? looseFactor : 1),
+  // The browser's library is large, so only this row loads it.
+  console: async () => (await import('./console.ts')).measureConsole(short ? looseFactor : 1),
   scrape: (dir) => measureScrape(dir, short ? 1 : rounds, short ? looseFactor : 1),
 };
 const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', ...Object.keys(ownTables)];
