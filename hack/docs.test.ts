@@ -48,7 +48,9 @@ function anchors(file: string): string[] {
 
 describe('the README', () => {
   it('links to every page in docs', () => {
-    const files = readdirSync(path.join(root, 'docs')).map((name) => `docs/${name}`);
+    const files = readdirSync(path.join(root, 'docs'))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => `docs/${name}`);
     expect(manual.slice(1).toSorted()).toEqual(files.toSorted());
   });
 });
