@@ -1,7 +1,6 @@
 // The operator's half of `easegress run`: the control plane over a folder, with its console and admin API, for a proxy in
 // the same process.
 
-import type { z } from 'zod';
 import type { Admin } from '#proxy/process/admin.ts';
 import type { Log, LogLevel } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
@@ -10,6 +9,7 @@ import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
 import { adminApiFields } from '#operator/settings/admin-api.ts';
 import { consoleSettingsSchema } from '#operator/settings/console.ts';
+import type { Address } from '#operator/settings/optional-address.ts';
 import { startControl, type Control } from './control.ts';
 import { registerPages } from './debug-pages.ts';
 import { prepareAdminApi } from './open-admin-api.ts';
@@ -20,7 +20,9 @@ import { folderSource } from './open-source.ts';
 /** Flags of `easegress run` that belong to the operator, besides those for Ingresses. */
 export const besideProxySettings = consoleSettingsSchema.safeExtend(adminApiFields);
 
-export interface BesideProxyOptions extends z.infer<typeof besideProxySettings> {
+export interface BesideProxyOptions {
+  readonly console: Address | null;
+  readonly apiAddr: Address | null;
   readonly files: string;
   readonly ingress: IngressOptions;
   readonly proxy: { readonly logLevel: LogLevel; readonly logFormat: 'json' | 'text'; readonly portOffset: number };
