@@ -145,7 +145,7 @@ async function openOperatorConsole(settings: OperatorSettings, kit: FleetKit): P
   const { client, control, admin, metrics, log, run } = kit;
   if (settings.console === null) return null;
   const now = (): number => client?.serverClock.now() ?? Date.now();
-  const source = { control, compiling: compilerOptionsOf(settings), portOffset: 0, now };
+  const source = { control, portOffset: 0, now };
   const access =
     client === null ? null : await openCluster(settings.kubeconfig, process.env, Date.now, settings.context);
   const cluster = access === null ? null : { access, proxyNamespace: settings.podNamespace };

@@ -16,6 +16,12 @@ export function consoleRows(size: (bytes: number) => string): Row[] {
       'refused; the oldest is closed',
     ),
     row('requests in progress; waiting', [most.runningRequests, most.waitingRequests], '429'),
+    [
+      'CPU time for one person',
+      `${most.personCpu.share * 100} % of a core, after a burst of ${most.personCpu.burstMs / 1000} s`,
+      'none',
+      '429',
+    ],
     row('new tokens that wait for the API server', [most.waitingTokens], '429'),
     ['body of a request', size(most.bodyBytes), 'none', '413'],
     row('unused links, and browsers that a link has signed in', [most.linkSecrets], 'the oldest stops working'),

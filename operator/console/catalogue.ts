@@ -38,10 +38,10 @@ export class Catalogue {
   private readonly byObject = new Map<string, AnyUnit[]>();
   private readonly referrers = new Map<string, AnyUnit[]>();
 
-  constructor({ control, compiling, portOffset }: ConsoleSource) {
+  constructor({ control, portOffset }: ConsoleSource) {
     this.portOffset = portOffset;
     this.objects = control.store.list();
-    this.whyNotOurs = whyNotOurs(this.objects, compiling);
+    this.whyNotOurs = whyNotOurs(this.objects, control.compiling);
     const scopes = new Map<string, Set<string>>();
     const addScope = ({ kind, namespace }: ObjectRef): unknown =>
       scopes.get(namespace)?.add(kind) ?? scopes.set(namespace, new Set([kind]));

@@ -10,7 +10,7 @@ import { amongRoutes } from './graph-view.ts';
 import { coverageOf } from './listing.ts';
 import { nodeOf, seesListeners, trafficOf, visibleRoutes, windows, type PlainNode } from './nodes.ts';
 import { Refusal } from './refusal.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 export const figuresQuery = z.object({ id: z.string().max(2048) });
 

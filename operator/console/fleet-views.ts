@@ -11,7 +11,7 @@ import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.
 import { visibleRoutes } from './nodes.ts';
 import { objectRows } from './object-views.ts';
 import { Refusal } from './refusal.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 const dayMs = 86_400_000;
 /** As for the finding CertificateExpiring. */
@@ -53,7 +53,7 @@ export async function listProxies(context: ViewContext): Promise<ProxyList> {
   const acks = control.sessions.acks().sessions;
   const rows = fleet.map(({ proxy, session, build: version, protocol, answered }): ProxyRow => {
     const row = own.get(session);
-    const acked = acks.find(({ id }) => id.endsWith(session));
+    const acked = acks.find(({ id }) => id === session);
     const progress = row === undefined ? 'connected' : row.version === row.wanted ? 'current' : 'updating';
     const rejected = [...(acked?.rejected ?? [])].flatMap(([name, found]) => {
       const unit = catalogue.unit(name);

@@ -3,7 +3,7 @@
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
 import type { Flow, FlowStep, Traffic } from './api.ts';
 import { maySee } from './catalogue.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 type FlowNode = PipelineContent['flow'][number];
 

@@ -12,7 +12,7 @@ import { consoleLimits } from './limits.ts';
 import { coverageOf } from './listing.ts';
 import { nodeOf, routeNode, seesListeners, trafficOf, visibleRoutes, type PlainNode } from './nodes.ts';
 import { Refusal } from './refusal.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 export const graphQuery = z.object({
   window: z.enum(['1m', '5m', '15m']).default('1m'),

@@ -7,6 +7,8 @@ export const consoleLimits = {
   unverifiedConnections: 256,
   runningRequests: 256,
   waitingRequests: 512,
+  /** CPU time of the operator for the views of one person. */
+  personCpu: { burstMs: 2_000, share: 0.25, leastMs: 1 },
   waitingTokens: 256,
   bodyBytes: 64 * 1024,
   /** Of unused links, and of browsers that a link has signed in. */

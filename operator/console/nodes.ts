@@ -3,7 +3,7 @@
 import type { Latency, Rates } from '#operator/figures/figures.ts';
 import type { GraphNode, Traffic, WindowName } from './api.ts';
 import { maySee, objectOf, type Route } from './catalogue.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 export type PlainNode = Omit<GraphNode, 'traffic'>;
 

@@ -16,7 +16,7 @@ import { stepTraffic } from './figure-views.ts';
 import { flowOf } from './flow.ts';
 import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
 import { Refusal } from './refusal.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 const worstFirst = ['error', 'warning', 'pending', 'ok'] as const satisfies readonly Health[];
 const maxFlows = 20;

@@ -10,7 +10,7 @@ import { maySee } from './catalogue.ts';
 import { consoleLimits } from './limits.ts';
 import { coverageOf } from './listing.ts';
 import { Refusal } from './refusal.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 
 export const failuresQuery = z.object({ kind: z.enum(['error', 'refusal']).optional() });
 export const sampleQuery = z.object({ filter: z.string().default('') });

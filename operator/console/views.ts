@@ -3,19 +3,22 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { TimeShares } from '#proxy/process/time-shares.ts';
 import type { ConsoleReads } from './api.ts';
 import { Catalogue } from './catalogue.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
 import { figuresQuery, showFigures } from './figure-views.ts';
 import { listCertificates, listProxies, showOverview } from './fleet-views.ts';
 import { graphQuery, showGraph } from './graph-view.ts';
+import { consoleLimits } from './limits.ts';
 import { listQuery } from './listing.ts';
 import { listObjects, listRoutes, objectQuery, objectsQuery, showObject } from './object-views.ts';
 import { Refusal } from './refusal.ts';
 import { failuresQuery, listFailures, listSample, sampleQuery } from './request-views.ts';
 import type { Answer } from './server.ts';
-import type { ConsoleSource, ViewContext } from './source.ts';
+import type { ConsoleSource } from './source.ts';
 import { Turns } from './turns.ts';
+import type { ViewContext } from './view-context.ts';
 
 type View<Response> = (context: ViewContext, input: unknown) => Promise<Response>;
 type Path = Exclude<keyof ConsoleReads, '/api/session'>;
@@ -51,10 +54,13 @@ export class Views implements Disposable {
     ttlAutopurge: true,
   });
   private readonly computing = new Turns(1, 512);
-  private built: { readonly catalogue: Catalogue; readonly sequence: number; readonly at: number } | null = null;
+  private readonly cpuMs: () => number;
+  private readonly shares = new TimeShares(() => performance.now(), consoleLimits.personCpu);
+  private built: { readonly catalogue: Catalogue; readonly sequence: number; readonly keepUntil: number } | null = null;
   private readonly idle = setTimeout(() => (this.built = null), idleMs).unref();
 
-  constructor(source: ConsoleSource, mode: ViewContext['mode']) {
+  constructor(source: ConsoleSource, mode: ViewContext['mode'], cpuMs = threadCpuMs) {
+    this.cpuMs = cpuMs;
     this.source = source;
     this.mode = mode;
   }
@@ -64,11 +70,9 @@ export class Views implements Disposable {
     if (show === undefined) throw new Refusal(404, `The API has no ${method} ${path.slice(0, 100)}.`);
     const catalogue = this.catalogue();
     const rights = await viewer.rights(catalogue.scopes);
-    const compute = async (input: unknown): Promise<string> => {
-      // One view starts in each turn of the event loop, so that pushes to proxies get through in between.
-      await this.computing.run(() => new Promise((resolve) => setImmediate(resolve)));
-      return JSON.stringify(await show({ ...this.source, catalogue, rights, mode: this.mode }, input));
-    };
+    const context = { ...this.source, catalogue, rights, mode: this.mode };
+    const compute = async (input: unknown): Promise<string> =>
+      JSON.stringify(await this.inTurn(viewer.name, () => show(context, input)));
     if (method === 'POST') return compute(body);
 
     const key = `${rights.key} ${path}?${query.toString()}`;
@@ -79,6 +83,8 @@ export class Views implements Disposable {
     }
     const response = compute(Object.fromEntries([...query].filter(([, value]) => value !== '')));
     this.responses.set(key, response);
+    // A refusal can be about this viewer alone.
+    response.catch(() => this.responses.delete(key));
     return response;
   };
 
@@ -87,12 +93,24 @@ export class Views implements Disposable {
     this.responses.clear();
   }
 
-  /** While objects keep changing, it is built once a second. */
+  /** One view starts in each turn of the event loop, so that pushes to proxies get through in between. */
+  private async inTurn<T>(person: string, work: () => Promise<T>): Promise<T> {
+    await this.computing.run(() => new Promise((resolve) => setImmediate(resolve)));
+    if (!this.shares.mayAsk(person)) throw new Refusal(429, 'Your requests take too much time. Try again in a moment.');
+    const begun = this.cpuMs();
+    // Runs once the view has finished or waits for the proxies.
+    process.nextTick(() => this.shares.take(person, this.cpuMs() - begun));
+    return work();
+  }
+
   private catalogue(): Catalogue {
     const { sequence } = this.source.control.loop;
     const now = performance.now();
-    if (this.built === null || (this.built.sequence !== sequence && now - this.built.at >= shareMs)) {
-      this.built = { catalogue: new Catalogue(this.source), sequence, at: now };
+    if (this.built === null || (this.built.sequence !== sequence && now >= this.built.keepUntil)) {
+      const begun = this.cpuMs();
+      const catalogue = new Catalogue(this.source);
+      // Endpoints of a large cluster change all the time. Following them may take a twentieth of a core.
+      this.built = { catalogue, sequence, keepUntil: now + Math.max(shareMs, 20 * (this.cpuMs() - begun)) };
     }
     this.idle.refresh();
     return this.built.catalogue;
@@ -109,4 +127,9 @@ function view<Input, Response>(
     const faults = error.issues.slice(0, 3).map(({ path, message }) => `${path.join('.') || 'body'}: ${message}`);
     throw new Refusal(400, `The request is invalid (${faults.join('; ')}).`);
   };
+}
+
+function threadCpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
 }

@@ -58,7 +58,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
   if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner')) {
     log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
   }
-  const source = { control, compiling, portOffset, now: () => Date.now() };
+  const source = { control, portOffset, now: () => Date.now() };
   const web =
     options.console === null ? null : run.use(await openConsole(options.console, { source, cluster: null, log }));
   if (web !== null) announceConsole(web.link, logFormat, log);

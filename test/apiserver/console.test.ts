@@ -1,6 +1,6 @@
 // What the console shows a person depends on what the API server lets their token get.
 
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
@@ -142,6 +142,11 @@ it('shows a tenant nothing of another one, and no live requests without httpserv
 it('shows a tenant with httpservers/traffic their own requests', async () => {
   const tenant = await personWith([reader, { apiGroups, resources: ['httpservers/traffic'], verbs: ['get'] }]);
   expect((await tenant.get('/api/failures')).rows).toMatchObject([{ host: 'mine.test', status: 500, proxy: '' }]);
+  const sampledHosts = async () => {
+    for (const host of ['theirs.test', 'mine.test']) await ask(gateway.port, get('/', host));
+    return new Set((await tenant.get('/api/sample')).rows.map(({ host }) => host));
+  };
+  await expect.poll(sampledHosts, { timeout: 10_000, interval: 200 }).toEqual(new Set(['mine.test']));
 });
 
 it('follows a role that names single objects', async () => {
@@ -151,23 +156,43 @@ it('follows a role that names single objects', async () => {
   expect(detail).toMatchObject({ usedBy: [], routes: { total: 0 } });
 });
 
-it('`easegress console` signs a browser in with the token of the kubeconfig', async () => {
-  const kubeconfig = await other.limitedKubeconfig(dir);
+/** The API server has no nodes, so a stand-in for kubectl reports the port of the console as the forwarded one. */
+async function flagsToForward(): Promise<string[]> {
+  const labels = {
+    'app.kubernetes.io/name': 'easegress',
+    'app.kubernetes.io/component': 'operator',
+    'app.kubernetes.io/instance': 'edge',
+  };
+  const containers = [{ name: 'operator', image: 'easegress', args: ['--console=:9092'] }];
+  const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } };
+  const path = `/apis/apps/v1/namespaces/${other.name}/deployments`;
+  await other.client.request({ method: 'POST', path, body: { metadata: { name: 'edge-operator', labels }, spec } });
+  run.defer(async () => void (await other.client.request({ method: 'DELETE', path })));
+  const script = `case "$*" in *'deployment/edge-operator :9092') echo 'Forwarding from ${new URL(origin).host}';; esac`;
+  await writeFile(join(dir, 'kubectl'), `#!/bin/sh\n${script}\nexec /bin/sleep 60\n`, { mode: 0o700 });
+  return ['--release', `${other.name}/edge`];
+}
+
+it.each([
+  ['a URL', () => Promise.resolve(['--url', origin])],
+  ['a forwarded port', flagsToForward],
+])('`easegress console` signs a browser in with the token of the kubeconfig, through %s', async (_way, flags) => {
+  const { kubeconfig } = inject('apiServer');
   const stop = new AbortController();
   const printed = Promise.withResolvers<string>();
   const terminal = {
-    env: {},
+    env: { PATH: dir },
     stdin: () => Promise.resolve(Buffer.of()),
     out: printed.resolve,
     err() {},
     now: Date.now,
   };
-  const running = consoleCommand(['--url', origin, '--kubeconfig', kubeconfig], terminal, stop.signal);
+  const running = consoleCommand([...(await flags()), '--kubeconfig', kubeconfig], terminal, stop.signal);
   try {
     const browser = await ConsoleClient.open(await Promise.race([printed.promise, running.then(String)]));
     expect(browser.origin).not.toBe(origin);
-    expect(await browser.get('/api/overview')).toMatchObject({ mode: 'cluster', routes: 0 });
-    await expect(browser.get('/api/proxies')).rejects.toThrow(/^403 .*get Pods/);
+    expect(await browser.get('/api/overview')).toMatchObject({ mode: 'cluster', routes: 2 });
+    await expect(browser.get('/api/figures', { id: 'gone' })).rejects.toThrow(/^404 .*does not exist/);
   } finally {
     stop.abort();
   }

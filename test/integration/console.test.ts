@@ -2,6 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { consoleCommand } from '#operator/commands/console.ts';
+import { allRights } from '#operator/console/viewer.ts';
+import { Views } from '#operator/console/views.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { ConsoleClient } from '#test/support/console-client.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
@@ -84,6 +86,19 @@ describe('access', () => {
     await expect(client.get('/api/routes', { limit: 501 })).rejects.toThrow(/^400 .*limit/);
     await expect(client.get('/api/sample', { filter: 'status >' })).rejects.toThrow(/^400 .*filter is invalid/);
     await expect(client.explain({ url: 'x'.repeat(70_000) })).rejects.toThrow(/^413/);
+  });
+
+  it('slows down only the person whose requests take too much CPU time', async () => {
+    let cpuMs = 0;
+    using views = new Views({ control: world.control, portOffset: 0, now: Date.now }, 'files', () => (cpuMs += 60_000));
+    const search = (name: string, q: string) =>
+      views.answer(
+        { method: 'GET', path: '/api/routes', query: new URLSearchParams({ q }), body: null },
+        { name, rights: () => Promise.resolve(allRights) },
+      );
+    await search('ada', 'down');
+    await expect(search('ada', 'echo')).rejects.toMatchObject({ status: 429 });
+    expect(await search('bob', 'echo')).toContain('/echo*');
   });
 
   it('only listens on loopback without a cluster', () => {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { StartFault, start } from '#hack/start.ts';
+import { ConsoleClient } from '#test/support/console-client.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { reservePort } from '#test/support/ports.ts';
 
@@ -70,6 +71,8 @@ describe('npm start', () => {
       expect([answer.status, ((await answer.json()) as { url: string }).url]).toEqual([200, '/old/x']);
     }
     expect(all.join('\n')).toMatch(new RegExp(`curl -i http://127.0.0.1:${port + 10_000}/old`));
+    const browser = await ConsoleClient.open(/^console: (.+)$/m.exec(all.join('\n'))?.[1] ?? '');
+    expect(await browser.get('/api/figures', { id: 'all' })).toMatchObject({ requests: 2, coverage: { answered: 2 } });
 
     await writeFile(file, manifests(port, echo.port, '/new'));
     for (const each of ports) {
