@@ -14,7 +14,10 @@ export interface ConsoleReads {
   '/api/session': { query: Record<string, never>; response: SessionInfo };
   '/api/overview': { query: Record<string, never>; response: Overview };
   /** `focus` is the id of a node; the graph then only has what leads to it and away from it. */
-  '/api/graph': { query: { window?: WindowName; focus?: string; limit?: number }; response: TrafficGraph };
+  '/api/graph': {
+    query: { window?: WindowName; focus?: string; limit?: number; order?: 'failures' | 'latency' };
+    response: TrafficGraph;
+  };
   /** `id` is the id of a node, or `all` for all traffic that the person may see. */
   '/api/figures': { query: { id: string }; response: NodeFigures };
   '/api/routes': { query: ListQuery; response: Listing<RouteRow> };
@@ -140,7 +143,7 @@ export interface GraphEdge {
   readonly traffic: Traffic | null;
 }
 
-/** Failing routes, then the busiest, then idle ones (`limit`: default 20, at most 100). */
+/** Failing routes, or the slowest with `order=latency`; then the busiest; then idle ones (`limit`: default 20, at most 100). */
 export interface TrafficGraph {
   readonly now: number;
   readonly window: WindowName;

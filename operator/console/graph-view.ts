@@ -16,6 +16,7 @@ import type { ViewContext } from './view-context.ts';
 
 export const graphQuery = z.object({
   window: z.enum(['1m', '5m', '15m']).default('1m'),
+  order: z.enum(['failures', 'latency']).default('failures'),
   focus: z.string().max(2048).default(''),
   limit: z.coerce.number().int().min(1).max(consoleLimits.graphRoutes).default(20),
 });
@@ -43,7 +44,7 @@ export async function showGraph(context: ViewContext, query: z.infer<typeof grap
   const { window, focus, limit } = query;
   const visible = visibleRoutes(context);
   const candidates = focus === '' ? visible : routesAround(context, visible, focus);
-  const routes = await selectRoutes(context, candidates, limit);
+  const routes = await selectRoutes(context, candidates, query);
   const wholeListeners = seesListeners(context, visible);
   const shape = shapeOf(context, routes, focus);
   if (wholeListeners && focus === '') {
@@ -86,15 +87,21 @@ function routesAround(context: ViewContext, routes: readonly Route[], focus: str
   );
 }
 
-/** Failing routes come first, then busy ones. The result keeps the order of `routes`, so that the drawing stays still. */
-async function selectRoutes(context: ViewContext, routes: readonly Route[], limit: number): Promise<readonly Route[]> {
+/** Failing or slow routes first, then busy ones. The result keeps the order of `routes`, so that the drawing stays still. */
+async function selectRoutes(
+  context: ViewContext,
+  routes: readonly Route[],
+  { limit, order }: z.infer<typeof graphQuery>,
+): Promise<readonly Route[]> {
   if (routes.length <= limit) return routes;
   const among = routes.length === context.catalogue.routes.length ? { limit } : amongRoutes(routes);
-  const top = async (sort: 'failures' | 'requests'): Promise<readonly Figures[]> =>
+  const top = async (sort: typeof order | 'requests'): Promise<readonly Figures[]> =>
     (await readFigures(context.control.askFleet, { kinds: ['route'], sort, ...among })).rows;
-  const [failing, busy] = await Promise.all([top('failures'), top('requests')]);
+  const [worst, busy] = await Promise.all([top(order), top('requests')]);
   const ids = new Set(routes.map(({ row }) => row.id));
-  const active = [...failing.filter(({ rates }) => rates.m1.failures > 0), ...busy].map(({ id }) => id);
+  const active = [...worst.filter(({ rates }) => order === 'latency' || rates.m1.failures > 0), ...busy].map(
+    ({ id }) => id,
+  );
   const chosen = new Set<string>();
   for (const id of [...active, ...ids]) if (chosen.size < limit && ids.has(id)) chosen.add(id);
   return routes.filter(({ row }) => chosen.has(row.id));

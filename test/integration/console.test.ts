@@ -7,7 +7,7 @@ import { Views } from '#operator/console/views.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { ConsoleClient } from '#test/support/console-client.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
-import { manifest, mock, object, pipeline, proxying, route, server } from '#test/support/manifests.ts';
+import { manifest, object, pipeline, proxying, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { runCommand } from '#test/support/run-command.ts';
 import { inline } from '#test/support/tls-manifests.ts';
@@ -44,6 +44,7 @@ beforeAll(async () => {
   const many = Array.from({ length: 30 }, (_, index) => route(`/a${index}/`, 'idle'));
   const paths = [
     ...many,
+    route('/slow', 'idle'),
     route('/echo', 'echo'),
     route('/down', 'down'),
     route('/guarded', 'guarded'),
@@ -58,7 +59,16 @@ beforeAll(async () => {
     proxying('echo', echoPort),
     proxying('down', await reservePort()),
     pipeline('guarded', filters, { flow }),
-    mock('idle', 'idle'),
+    pipeline('idle', [
+      {
+        name: 'mock',
+        kind: 'Mock',
+        rules: [
+          { match: { path: '/slow' }, code: 200, delay: '500ms' },
+          { match: {}, code: 200 },
+        ],
+      },
+    ]),
   );
   const manifests = { 'all.yaml': objects, 'broken.yaml': 'a: [' };
   world = run.use(await startWorld({ manifests, operatorFlags: { console: 'true' } }));
@@ -122,7 +132,7 @@ describe('configuration', () => {
     expect(uses.map(({ name }) => name).toSorted()).toEqual(['down', 'echo', 'guarded', 'idle']);
     expect(await client.get('/api/overview')).toMatchObject({
       objects: { error: 1, warning: 1, ok: 4 },
-      routes: 34,
+      routes: 35,
       proxies: 1,
       expiringCertificates: 1,
       fileFindings: [{ code: 'InvalidYaml' }],
@@ -176,7 +186,7 @@ describe('traffic', () => {
     const { nodes, omittedRoutes } = await client.get('/api/graph', { limit: 1 });
     expect([nodes.filter(({ kind }) => kind === 'route').map(({ label }) => label), omittedRoutes]).toEqual([
       ['/down*'],
-      33,
+      34,
     ]);
 
     const endpoint = (await client.get('/api/graph')).nodes.find(({ label }) => label === `127.0.0.1:${echoPort}`);
@@ -184,6 +194,12 @@ describe('traffic', () => {
     expect((await client.get('/api/graph', { focus: id })).nodes).toHaveLength(5);
     expect(await client.get('/api/figures', { id })).toMatchObject({ requests: 3, codes: { 200: 3 } });
     expect(await client.get('/api/figures', { id: 'all' })).toMatchObject({ requests: 4, errors: 1 });
+  });
+
+  it('finds the slowest route, which is neither failing nor busy', async () => {
+    await world.get(port, '/slow');
+    const { nodes } = await client.get('/api/graph', { limit: 1, order: 'latency' });
+    expect(nodes.filter(({ kind }) => kind === 'route')).toMatchObject([{ label: '/slow*' }]);
   });
 
   it('lists failures with their layer, and without query values', async () => {
