@@ -5,7 +5,7 @@ import { redacted } from '#proxy/sample/redact.ts';
 import { requestTo } from '#test/support/traffic.ts';
 import { consoleLimits } from './limits.ts';
 import { listSample } from './request-views.ts';
-import type { ViewContext } from './source.ts';
+import type { ViewContext } from './view-context.ts';
 import { allRights } from './viewer.ts';
 
 function tenants(): { of: (namespace: string) => ViewContext; clock: { now: number } } {
