@@ -27,6 +27,7 @@ export interface ConsoleReads {
   '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
+  '/api/troubles': { query: Record<string, never>; response: Listing<Trouble> };
   '/api/proxies': { query: Record<string, never>; response: ProxyList };
   '/api/certificates': { query: ListQuery; response: Listing<CertificateRow> };
 }
@@ -123,6 +124,12 @@ export interface Overview {
   readonly expiringCertificates: number;
   /** Problems of files that did not become objects. */
   readonly fileFindings: readonly (Finding & { readonly file: string })[];
+}
+
+/** A live state that refuses or diverts requests. */
+export interface Trouble {
+  readonly text: string;
+  readonly object: ObjectRef | null;
 }
 
 export type NodeKind = 'listener' | 'route' | 'pipeline' | 'pool' | 'endpoint';

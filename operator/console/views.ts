@@ -17,6 +17,7 @@ import { Refusal } from './refusal.ts';
 import { failuresQuery, listFailures, listSample, sampleQuery } from './request-views.ts';
 import type { Answer } from './server.ts';
 import type { ConsoleSource } from './source.ts';
+import { listTroubles } from './trouble-view.ts';
 import { Turns } from './turns.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -37,6 +38,7 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/object': view(objectQuery, showObject),
   '/api/failures': view(failuresQuery, listFailures),
   '/api/sample': view(sampleQuery, listSample),
+  '/api/troubles': view(noQuery, listTroubles),
   '/api/proxies': view(noQuery, listProxies),
   '/api/certificates': view(listQuery, listCertificates),
 };

@@ -208,6 +208,16 @@ describe('traffic', () => {
     expect(JSON.stringify(rows)).not.toContain('card=4111');
   });
 
+  it('names a server that refuses connections', async () => {
+    const troubles = async () => {
+      for (let n = 0; n < 5; n++) await world.get(port, '/down');
+      return (await client.get('/api/troubles')).rows;
+    };
+    await expect
+      .poll(troubles, soon)
+      .toMatchObject([{ object: { kind: 'Pipeline', name: 'down' }, text: expect.stringContaining('is failing') }]);
+  });
+
   it('samples the requests that match a filter', async () => {
     const sampled = async () => {
       for (const target of ['/a1/', '/a2/']) await world.get(port, target);

@@ -6,6 +6,7 @@ import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Choices } from '../parts/controls.tsx';
 import { FigureDetails, FigureSummary } from '../parts/figures.tsx';
+import { Troubles } from '../parts/troubles.tsx';
 import { linkTo, linkWith, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 
@@ -49,6 +50,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
             <>
               <CoverageNotice coverage={value.coverage} />
               {focus === '' && <Problems graph={value} overview={overview} />}
+              {focus === '' && <Troubles />}
               {figures !== null && <FigureSummary figures={figures} window={window} />}
               <Card
                 title="From listener to server"
