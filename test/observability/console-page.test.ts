@@ -104,11 +104,12 @@ describe('with 10 objects', () => {
     await inspect(page, '10-traffic', both);
     await page.getByRole('link', { name: 'Slow first' }).click();
     await page.getByRole('link', { name: '5 min', exact: true }).click();
-    await page.waitForResponse(/graph\?window=5m/);
+    await page.waitForResponse(/graph\?window=5m.*order=latency/);
     await page.getByRole('status').getByRole('link', { name: '/checkout' }).click();
     await shows(page, /^Route shop\.example\/checkout/);
     await expect.poll(() => page.locator('.node.error').allInnerTexts()).toContainEqual(expect.stringMatching(/^127/));
     expect(await page.locator('.graph').innerText()).not.toContain('catalog');
+    expect(await page.getByRole('link', { name: 'Draw more' }).count()).toBe(0);
     await inspect(page, '10-route');
     await page.locator('.node', { hasText: /^(default\/)?checkout$/ }).click();
     await page.getByRole('link', { name: 'Watch its requests' }).click();

@@ -38,10 +38,12 @@ export function SignIn() {
             way === 'token' ? (
               <TokenForm onRefusal={setRefusal} />
             ) : (
-              <p>
-                Open the link that the gateway printed when it started. Each link works once, and{' '}
-                <code>easegress console</code> gets you a new one.
-              </p>
+              refusal === '' && (
+                <p>
+                  Open the link that the gateway printed when it started. Each link works once, and{' '}
+                  <code>easegress console</code> gets you a new one.
+                </p>
+              )
             )
           }
         </Loaded>

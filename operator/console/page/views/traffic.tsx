@@ -27,7 +27,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
   const window: WindowName = chosen === '5m' || chosen === '15m' ? chosen : '1m';
   const limit = useParam('routes') === 'more' ? 100 : 20;
   const order = useParam('order') === 'latency' ? 'latency' : 'failures';
-  const graph = useRead('/api/graph', { window, focus, limit });
+  const graph = useRead('/api/graph', { window, focus, limit, order });
   const figures = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
   const node = focus === '' ? undefined : figures?.node;
   return (
@@ -57,7 +57,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
                 aside="Edges show the rate and P99 · ✕ failed (5xx) · ⊘ refused (4xx)"
               >
                 <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
-                {value.omittedRoutes > 0 && (
+                {value.omittedRoutes > 0 && value.nodes.filter(({ kind }) => kind === 'route').length >= limit && (
                   <div class="pager">
                     {plural(value.omittedRoutes, 'more route is', 'more routes are')} not drawn.
                     {limit < 100 && (
