@@ -50,6 +50,18 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     pure: true,
   },
   'operator/status': { rooms: ['operator/resources', 'operator/store', 'operator/compile/result.ts', ...contract] },
+  // The status of the Gateway API's kinds, from the facts of compile.
+  'operator/status/gateway': {
+    rooms: [
+      'operator/compile/gateway-facts.ts',
+      'operator/compile/result.ts',
+      'operator/resources',
+      'operator/status',
+      'operator/store',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   'operator/status/writing/knative-status.ts': {
     rooms: ['operator/knative/options.ts', 'operator/status', ...contract],
     packages: ['zod'],

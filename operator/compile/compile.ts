@@ -20,6 +20,7 @@ import { moduleNamespace } from './filter-code.ts';
 import { type Fleet, fleetInput, fleetListenerCell } from './fleet.ts';
 import { functionCell } from './functions/functions.ts';
 import { allowedFunction, type FunctionOptions, functionOptions, functionsOfFiles } from './functions/options.ts';
+import type { GatewayApiFacts } from './gateway-facts.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
 import { namedFiles, objects, type Parsed } from './inputs.ts';
@@ -245,12 +246,14 @@ function createOutputs() {
       const upserts = new Map<string, CompiledUnit>();
       const removes = new Set<string>();
       const found = new Map<string, readonly Diagnostic[]>();
+      const facts = new Map<string, GatewayApiFacts | null>();
       for (const { key, before, after } of changes) {
         if (!isOutput(before) && !isOutput(after)) continue;
         for (const { unit } of isOutput(before) ? before.units : []) removes.add(unit.name);
         for (const unit of isOutput(after) ? after.units : []) upserts.set(unit.unit.name, unit);
         const now = isOutput(after) ? after.diagnostics : [];
         if (!sameValue(now, diagnostics.get(key) ?? [])) found.set(key, now);
+        if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
       }
       for (const name of upserts.keys()) removes.delete(name);
       for (const name of removes) units.delete(name);
@@ -264,9 +267,18 @@ function createOutputs() {
         else diagnostics.set(key, now);
       }
       const byName = [...upserts.values()].toSorted((a, b) => (a.unit.name < b.unit.name ? -1 : 1));
-      return { upserts: byName, removes: [...removes].toSorted(), diagnostics: found };
+      return {
+        upserts: byName,
+        removes: [...removes].toSorted(),
+        diagnostics: found,
+        ...(facts.size > 0 && { facts }),
+      };
     },
   };
+}
+
+function factsOf(value: unknown): GatewayApiFacts | null {
+  return isOutput(value) ? (value.facts ?? null) : null;
 }
 
 function isOutput(value: unknown): value is Output {

@@ -7,6 +7,7 @@ import type { AnyUnit, Origin, UnitContent, UnitKind } from '#proxy/contract/uni
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
+import type { GatewayApiFacts } from './gateway-facts.ts';
 import type { CompiledUnit } from './result.ts';
 
 /** An object that a unit comes from. */
@@ -20,6 +21,8 @@ export interface Source {
 export interface Output {
   readonly units: readonly CompiledUnit[];
   readonly diagnostics: readonly Diagnostic[];
+  /** Only for objects of the Gateway API that are ours. */
+  readonly facts?: GatewayApiFacts | undefined;
 }
 
 export function emit<K extends UnitKind>(
@@ -86,6 +89,7 @@ export function sameOutput(a: Output, b: Output): boolean {
   return (
     a.units.length === b.units.length &&
     a.units.every((unit, i) => sameUnit(unit, b.units[i] as CompiledUnit)) &&
-    sameValue(a.diagnostics, b.diagnostics)
+    sameValue(a.diagnostics, b.diagnostics) &&
+    sameValue(a.facts, b.facts)
   );
 }

@@ -5,6 +5,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { maxLargeUnitBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { unitKinds, type AnyUnit } from '#proxy/contract/units.ts';
+import type { GatewayApiFacts } from './gateway-facts.ts';
 
 /** A unit and the hash of its source objects' specs, independent of the build. */
 export interface CompiledUnit {
@@ -22,6 +23,8 @@ export interface CompileDelta {
   readonly removes: readonly string[];
   /** Current findings by object key, for objects whose findings have changed. Empty if there are none left. */
   readonly diagnostics: ReadonlyMap<string, readonly Diagnostic[]>;
+  /** Facts that changed, by object key; null = the object is no longer ours. Absent if none changed. */
+  readonly facts?: ReadonlyMap<string, GatewayApiFacts | null>;
 }
 
 /** Whether the unit has an endpoint that gets requests. Pods that are not ready are listed, but get none. */

@@ -1,0 +1,94 @@
+// What compile knows about the objects of the Gateway API, as data for their status (operator/status/gateway). The cell whose
+// key is the object's key returns them as `facts` of its Output. An object without facts is not ours.
+//
+// Facts name only what is wrong, with the specification's reason: an absent fault is a condition that holds. Status adds
+// generations, times, addresses and Programmed, which depends on the proxies.
+
+/** Why a condition does not hold. The message is that of the finding which goes with it. */
+export interface Fault<Reason extends string> {
+  readonly reason: Reason;
+  readonly message: string;
+}
+
+export type GatewayApiFacts = ClassFacts | GatewayFacts | RouteFacts | PolicyFacts;
+
+export interface ClassFacts {
+  readonly kind: 'class';
+  readonly refused?: Fault<'InvalidParameters' | 'Unsupported'> | undefined;
+  /** Whether its Gateways get a Service of their own. Some features need one. */
+  readonly ownAddresses: boolean;
+}
+
+export interface GatewayFacts {
+  readonly kind: 'gateway';
+  /** Faults of the Gateway itself. Status derives ListenersNotValid from the listeners. */
+  readonly refused?: Fault<'Invalid' | 'InvalidParameters' | 'UnsupportedAddress' | 'ListenersNotValid'> | undefined;
+  /** The client certificate for backends. Status derives ListenersNotResolved from the listeners. */
+  readonly unresolved?: Fault<'InvalidClientCertificateRef' | 'RefNotPermitted'> | undefined;
+  /** It is valid but cannot be served, for example because its Service does not exist yet. */
+  readonly unserved?: Fault<'Pending' | 'NoResources' | 'AddressNotAssigned' | 'AddressNotUsable'> | undefined;
+  /** Whether it has a Service of its own. If not, its addresses are those that Ingresses get. */
+  readonly ownAddresses: boolean;
+  /** Some port accepts clients without a valid certificate (AllowInsecureFallback). */
+  readonly insecureFrontend?: boolean | undefined;
+  /** In the order of the spec. */
+  readonly listeners: readonly ListenerFacts[];
+}
+
+export interface ListenerFacts {
+  readonly name: string;
+  /** Kinds of routes in the Gateway API's group, such as `HTTPRoute`. */
+  readonly supportedKinds: readonly string[];
+  readonly attachedRoutes: number;
+  /** The listener unit that serves it, or null. It is Programmed once the proxies run that unit. */
+  readonly unit: string | null;
+  readonly refused?: Fault<ListenerRefusal> | undefined;
+  /** Also makes Accepted false. */
+  readonly conflict?: Fault<'HostnameConflict' | 'ProtocolConflict'> | undefined;
+  readonly unresolved?: Fault<ListenerReference> | undefined;
+  /** Its hostnames or certificates overlap with those of another listener on the port. It is served nevertheless. */
+  readonly overlap?: Fault<'OverlappingHostnames' | 'OverlappingCertificates'> | undefined;
+}
+
+export type ListenerRefusal = 'PortUnavailable' | 'UnsupportedProtocol' | 'NoValidCACertificate' | 'UnsupportedValue';
+
+export type ListenerReference =
+  | 'InvalidCertificateRef'
+  | 'InvalidRouteKinds'
+  | 'RefNotPermitted'
+  | 'InvalidCACertificateRef'
+  | 'InvalidCACertificateKind';
+
+export interface RouteFacts {
+  readonly kind: 'route';
+  /** Only the parentRefs that name a Gateway of ours. */
+  readonly parents: readonly ParentFacts[];
+  /** The route is invalid as a whole. It applies to every parent that has no refusal of its own. */
+  readonly refused?: Fault<RouteRefusal> | undefined;
+  /** The first reference that leads to nothing. */
+  readonly unresolved?: Fault<RouteReference> | undefined;
+  /** Some rules are invalid and others are served. Status begins the message with "Dropped Rule", as the specification asks. */
+  readonly dropped?: Fault<'UnsupportedValue' | 'IncompatibleFilters'> | undefined;
+}
+
+export interface ParentFacts {
+  /** The position in `spec.parentRefs`. Status copies the reference from there. */
+  readonly index: number;
+  readonly refused?: Fault<RouteRefusal> | undefined;
+}
+
+export type RouteRefusal =
+  | 'NotAllowedByListeners'
+  | 'NoMatchingListenerHostname'
+  | 'NoMatchingParent'
+  | 'UnsupportedValue'
+  | 'IncompatibleFilters';
+
+export type RouteReference = 'RefNotPermitted' | 'InvalidKind' | 'BackendNotFound' | 'UnsupportedProtocol';
+
+/** Every BackendTLSPolicy has facts. Status finds its ancestors: our Gateways with a route to one of its targets. */
+export interface PolicyFacts {
+  readonly kind: 'policy';
+  readonly refused?: Fault<'Conflicted' | 'Invalid' | 'TargetNotFound' | 'NoValidCACertificate'> | undefined;
+  readonly unresolved?: Fault<'InvalidCACertificateRef' | 'InvalidKind' | 'RefNotPermitted'> | undefined;
+}
