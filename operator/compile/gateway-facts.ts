@@ -29,10 +29,25 @@ export interface GatewayFacts {
   readonly unserved?: Fault<'Pending' | 'NoResources' | 'AddressNotAssigned' | 'AddressNotUsable'> | undefined;
   /** Whether it has a Service of its own. If not, its addresses are those that Ingresses get. */
   readonly ownAddresses: boolean;
+  /** What that Service should be. Absent while the Gateway is refused: a Service that exists then stays as it is. */
+  readonly service?: WantedService | undefined;
   /** Some port accepts clients without a valid certificate (AllowInsecureFallback). */
   readonly insecureFrontend?: boolean | undefined;
   /** In the order of the spec. */
   readonly listeners: readonly ListenerFacts[];
+}
+
+/** The leader creates it (operator/gateways). */
+export interface WantedService {
+  /** The audience of the proxies behind it; `default` for the release's own. */
+  readonly fleet: string;
+  /** The ports of the accepted listeners. */
+  readonly ports: readonly number[];
+  /** The values in `spec.addresses`, all of type IPAddress. Entries without a value are left out. */
+  readonly addresses: readonly string[];
+  /** From `spec.infrastructure`. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
 }
 
 export interface ListenerFacts {
