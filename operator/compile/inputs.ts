@@ -82,6 +82,11 @@ export const serviceSlices: InputKind<Group<EndpointSliceSpec> | null> = {
 /** Slices without the label that names their Service. Key: the namespace. */
 export const straySlices: InputKind<Group<Origin> | null> = { name: 'stray-slices', level: 0, absent: null };
 
+/** As in Kubernetes, every namespace has a label with its name, even if the Namespace object is not read. */
+export function namespaceLabels(read: Reader, name: string): Readonly<Record<string, string>> {
+  return { ...find(read, 'Namespace', '', name)?.object?.labels, 'kubernetes.io/metadata.name': name };
+}
+
 export function find<K extends TypedKind>(read: Reader, kind: K, namespace: string, name: string): Parsed<K> | null {
   // Type-safe because the key starts with the kind.
   return read.get(objects, `${kind}/${namespace}/${name}`) as Parsed<K> | null;

@@ -20,13 +20,13 @@ export interface AccessRule {
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
-  readonly feature?: 'webhook' | 'nodes' | 'configMaps' | 'knative';
+  readonly feature?: 'webhook' | 'nodes' | 'configMaps' | 'knative' | 'gatewayAPI';
   /** What does not work without the permission. */
   readonly why: string;
 }
 
 /** The rules for functions are in function-access.ts. */
-const readers = clusterKinds.filter(({ feature }) => feature !== 'functions' && feature !== 'knative').map(readerOf);
+const readers = clusterKinds.filter(({ feature }) => feature === undefined || feature === 'configMaps').map(readerOf);
 const own = resourceKinds.filter(({ group }) => group === ownGroup);
 
 export const accessRules: readonly AccessRule[] = [

@@ -5,6 +5,10 @@ import { endpointSliceKind } from './endpoint-slice.ts';
 import { filterKind } from './filter.ts';
 import { functionRevisionKind } from './function-revision.ts';
 import { functionKind } from './function-spec.ts';
+import { backendTlsPolicyKind } from './gateway/backend-tls-policy.ts';
+import { gatewayClassKind } from './gateway/gateway-class.ts';
+import { gatewayKind } from './gateway/gateway.ts';
+import { grpcRouteKind, httpRouteKind } from './gateway/routes.ts';
 import { globalFilterKind } from './global-filter.ts';
 import { httpServerKind } from './http-server.ts';
 import { ingressClassKind } from './ingress-class.ts';
@@ -29,14 +33,20 @@ export const resourceKinds: readonly ResourceKind[] = [
   ingressKind,
   ingressClassKind,
   knativeIngressKind,
+  gatewayClassKind,
+  gatewayKind,
+  httpRouteKind,
+  grpcRouteKind,
+  backendTlsPolicyKind,
   secretKind,
   configMapKind,
   referenceGrantKind,
   functionRevisionKind,
+  namespaceKind,
 ];
 
 /** Kinds that are read from a cluster. */
-export const clusterKinds: readonly ResourceKind[] = [...resourceKinds, namespaceKind];
+export const clusterKinds: readonly ResourceKind[] = resourceKinds;
 
 export const ownGroup = 'easegress.megaease.com';
 

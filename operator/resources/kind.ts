@@ -9,6 +9,8 @@ export interface ResourceKind {
   /** `` for the core group. */
   readonly group: string;
   readonly version: string;
+  /** Versions with the same fields. Files may use them, and they are read from a cluster that lacks `version`. */
+  readonly otherVersions?: readonly string[];
   readonly plural: string;
   readonly singular: string;
   readonly shortNames: readonly string[];
@@ -27,16 +29,16 @@ export interface ResourceKind {
   /** Changes only affect live units, so they are applied without waiting for others. */
   readonly live?: true;
   /**
-   * What the operator writes to the status: conditions, conditions per class, the addresses of an Ingress, or what Knative expects. Absent if it
-   * does not write the status.
+   * What the operator writes to the status: conditions, conditions per class, the addresses of an Ingress, or what
+   * Knative or the Gateway API expects. Absent if it does not write the status.
    */
-  readonly status?: 'conditions' | 'classes' | 'addresses' | 'knative';
+  readonly status?: 'conditions' | 'classes' | 'addresses' | 'knative' | 'gateway';
   /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
   readonly statusSchema?: z.ZodObject;
   /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
   /** In a cluster, only read if this feature is enabled. `functions`: only in the namespaces that run functions. */
-  readonly feature?: 'configMaps' | 'functions' | 'knative';
+  readonly feature?: 'configMaps' | 'functions' | 'knative' | 'gatewayAPI';
   readonly description: string;
   readonly schema: z.ZodObject;
   readonly columns: readonly {

@@ -1,4 +1,5 @@
-// Namespace. Only its metadata is read, to learn whether it is being deleted. The store does not contain namespaces.
+// Namespace. Only its metadata is read, to learn whether it is being deleted. Its labels are only kept if the Gateway API
+// is read, whose listeners select namespaces by them.
 
 import { z } from 'zod';
 import type { ResourceKind } from './kind.ts';
@@ -19,7 +20,9 @@ export const namespaceKind = {
   body: 'spec',
   optional: 'objects in a namespace that is being deleted are served until they are deleted themselves',
   fetch: 'metadata',
-  description: 'Shows which namespaces are being deleted; their objects are no longer served.',
+  annotations: 'unused',
+  description:
+    'Shows which namespaces are being deleted; their objects are no longer served. Listeners of Gateways select namespaces by their labels.',
   schema: z.object({}),
   columns: [],
 } as const satisfies ResourceKind;

@@ -4,6 +4,8 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { isError, toDiagnostics, type Finding } from './finding.ts';
+import { readBackendTlsPolicy, readGateway } from './gateway/read-gateway.ts';
+import { readGrpcRoute, readHttpRoute } from './gateway/read-route.ts';
 import { resourceKindsByName } from './index.ts';
 import type { ResourceKind } from './kind.ts';
 import type { RawObject } from './object.ts';
@@ -55,6 +57,10 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   GlobalFilter: ({ spec }) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
   FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
+  Gateway: ({ spec }) => readGateway(spec),
+  HTTPRoute: ({ spec }) => readHttpRoute(spec),
+  GRPCRoute: ({ spec }) => readGrpcRoute(spec),
+  BackendTLSPolicy: ({ spec }) => readBackendTlsPolicy(spec),
 };
 
 function readBounded(spec: unknown, read: () => Reading<unknown>): Reading<unknown> {

@@ -121,7 +121,12 @@ function readGrpcServer(value: Mapping, location: string): DocumentReading {
 function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknown, location: string): DocumentReading {
   const meta = isMapping(metadata) ? metadata : {};
   const expected = kind.group === '' ? kind.version : `${kind.group}/${kind.version}`;
-  if (value['apiVersion'] !== undefined && value['apiVersion'] !== expected) {
+  const accepted: unknown[] = [
+    undefined,
+    expected,
+    ...(kind.otherVersions ?? []).map((each) => `${kind.group}/${each}`),
+  ];
+  if (!accepted.includes(value['apiVersion'])) {
     const stated = JSON.stringify(value['apiVersion'])?.slice(0, 80);
     return refuse(
       'UnknownKind',

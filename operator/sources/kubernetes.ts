@@ -42,6 +42,8 @@ export interface KubernetesOptions {
   readonly functionNamespaces?: readonly string[];
   /** The class of our Knative Ingresses. Default: that kind is not read. */
   readonly knativeClass?: string | null;
+  /** Whether the kinds of the Gateway API and the labels of namespaces are read. Default: no. */
+  readonly gatewayApi?: boolean;
   /** Its options can name ConfigMaps. */
   readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
@@ -133,6 +135,7 @@ class ClusterSource implements KubernetesSource {
     for (const kind of kinds) {
       if (kind.feature === 'configMaps' && !configMaps) continue;
       if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
+      if (kind.feature === 'gatewayAPI' && this.options.gatewayApi !== true) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.feature === 'functions') {
         for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);

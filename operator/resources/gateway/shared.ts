@@ -1,0 +1,56 @@
+// What the kinds of the Gateway API have in common: their group and their references to other objects. The schemas have
+// the defaults of the CRDs, because manifest files do not pass through an API server.
+
+import { z } from 'zod';
+
+export const gatewayGroup = 'gateway.networking.k8s.io';
+
+/** The fields of a ResourceKind that all of these kinds share. */
+export const gatewayApi = {
+  group: gatewayGroup,
+  version: 'v1',
+  body: 'spec',
+  status: 'gateway',
+  feature: 'gatewayAPI',
+  columns: [],
+} as const;
+
+export const name = z.string().min(1).max(253);
+export const group = z.string().max(253);
+export const port = z.int().min(1).max(65_535);
+export const texts = z.record(z.string(), z.string()).default({});
+
+/** Names are compared in lower case. */
+export const hostname = z
+  .string()
+  .max(253)
+  .toLowerCase()
+  .refine(
+    (text) => /^(?:\*\.)?[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)*$/.test(text),
+    'a DNS name without a port, such as `shop.example.com` or `*.example.com`',
+  );
+
+export const localRefSchema = z.strictObject({ group: group.default(''), kind: name, name });
+export const objectRefSchema = localRefSchema.extend({ namespace: name.optional() });
+export const secretRefSchema = objectRefSchema.extend({ kind: name.default('Secret') });
+export const backendObjectRefSchema = objectRefSchema.extend({ kind: name.default('Service'), port: port.optional() });
+
+export const parentRefSchema = z.strictObject({
+  group: group.default(gatewayGroup),
+  kind: name.default('Gateway'),
+  namespace: name.optional(),
+  name,
+  sectionName: name.optional(),
+  port: port.optional(),
+});
+
+export type LocalRef = z.infer<typeof localRefSchema>;
+export type ObjectRef = z.infer<typeof objectRefSchema>;
+export type BackendObjectRef = z.infer<typeof backendObjectRefSchema>;
+export type ParentRef = z.infer<typeof parentRefSchema>;
+
+/** An object or rule that stays known although it is invalid, so that it fails closed and gets a status. */
+export interface Faulty {
+  /** The first error, with its path. Null if there is none. The object has a finding for it. */
+  readonly fault: string | null;
+}
