@@ -17,6 +17,7 @@ import {
 import { ingressOwnerCell } from './ingress/hosts.ts';
 import { memberClaims } from './ingress/member-claims.ts';
 import { functionRevisions, type RevisionClaim, revisionClaim } from './functions/revisions.ts';
+import { type PolicyClaim, tlsPolicies, tlsPolicyClaims } from './gateway/backend-tls.ts';
 import { memberId } from './ingress/member-id.ts';
 import { type KnativeClaim, knativeClaims, knativeHostClaims } from './knative/hosts.ts';
 import { referenceGrants } from './grants.ts';
@@ -38,6 +39,7 @@ type ClaimValue =
   | ReferenceGrantSpec
   | IngressClaimValue
   | AreaClaim
+  | PolicyClaim
   | RevisionClaim
   | KnativeClaim;
 
@@ -85,6 +87,7 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
   if (object?.kind === 'ReferenceGrant') {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
   }
+  if (object?.kind === 'BackendTLSPolicy') for (const claim of tlsPolicyClaims(object)) add(tlsPolicies, claim);
   const revision = object?.kind === 'ControllerRevision' ? revisionClaim(object) : null;
   if (revision !== null) add(functionRevisions, revision);
   const routed = routeMemberOf(object);

@@ -21,6 +21,7 @@ import { type Fleet, fleetInput, fleetListenerCell } from './fleet.ts';
 import { functionCell } from './functions/functions.ts';
 import { allowedFunction, type FunctionOptions, functionOptions, functionsOfFiles } from './functions/options.ts';
 import type { GatewayApiFacts } from './gateway-facts.ts';
+import { backendTlsPolicyCell } from './gateway/backend-tls.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
 import { namedFiles, objects, type Parsed } from './inputs.ts';
@@ -220,6 +221,7 @@ function changedClaims(before: Known | undefined, after: Known | null): Claim[] 
 /** What an object of a kind compiles to. Objects of other kinds have findings only. */
 const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   HTTPServer: serverCell,
+  BackendTLSPolicy: backendTlsPolicyCell,
   Pipeline: pipelineCell,
   GlobalFilter: globalFilterCell,
   FunctionSpec: functionCell,

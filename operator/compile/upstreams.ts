@@ -53,6 +53,7 @@ interface Connections {
     readonly keyBase64?: SourcedText;
     readonly rootCertBase64?: SourcedText;
     readonly serverName?: string;
+    readonly subjectAltNames?: string[];
     readonly insecureSkipVerify: boolean;
   };
   readonly maxIdleConns?: number;
@@ -208,6 +209,7 @@ function tlsOf(
     certificate: pem(mtls.certBase64, values),
     key: pem(mtls.keyBase64, values),
     ...(mtls.serverName === undefined ? {} : { serverName: mtls.serverName }),
+    ...(mtls.subjectAltNames === undefined ? {} : { subjectAltNames: mtls.subjectAltNames }),
   };
 }
 

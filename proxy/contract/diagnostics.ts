@@ -3,6 +3,7 @@
 // end up in the same conditions as findings of the operator.
 
 import { poolDiagnostics } from './pool-diagnostics.ts';
+import { backendDiagnostics } from './backend-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
 import { functionDiagnostics } from './function-diagnostics.ts';
 import { knativeDiagnostics } from './knative-diagnostics.ts';
@@ -314,6 +315,7 @@ export const diagnosticCodes = {
   ...poolDiagnostics,
   ...tenancyDiagnostics,
   ...knativeDiagnostics,
+  ...backendDiagnostics,
   PortSettingConflict: {
     severity: 'error',
     title: 'Port settings conflict',

@@ -296,6 +296,11 @@ const upstreamTls = z.strictObject({
   key: z.string().meta({ secret: true }),
   /** Sent as SNI and expected in every server's certificate; absent = the server's own name or address. */
   serverName: z.string().optional(),
+  /**
+   * The certificate must have one of these names, and `serverName` is only sent. A name with a colon is a URI, such as a
+   * SPIFFE ID. Any other is a DNS name.
+   */
+  subjectAltNames: strings.min(1).optional().meta({ since: 14, protects: true }),
 });
 
 /** When no request is sent any more because too many have failed or were slow. Rates in percent, both inclusive. */

@@ -14,7 +14,7 @@ const broker = requiredText('Address of a broker, as `host:port`. `:port` means 
 
 export const kafkaBackend = list(broker, 64, 'Bootstrap brokers.').min(1);
 
-export const kafkaTls = mtlsSchema.meta({
+export const kafkaTls = mtlsSchema.omit({ subjectAltNames: true }).meta({
   description: "Connects to the brokers with TLS. `{}` verifies their certificates with the system's CAs.",
   protects: true,
 });

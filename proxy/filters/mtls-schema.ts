@@ -1,7 +1,7 @@
 // TLS to servers, for filters with pools. Compile moves these fields into the upstream units.
 
 import { z } from 'zod';
-import { base64Field, flag } from '#proxy/primitives/fields.ts';
+import { base64Field, flag, list } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
 
 export const mtlsSchema = z
@@ -26,6 +26,20 @@ export const mtlsSchema = z
         protects: true,
       })
       .optional(),
+    subjectAltNames: list(
+      z
+        .string()
+        .max(2048)
+        .refine((name) => /^(?:(?:\*\.)?[\w.-]+|[A-Za-z][A-Za-z0-9+.-]*:[!-~]+)$/.test(name), {
+          error: 'a host name, or a URI such as `spiffe://cluster.local/ns/shop/sa/cart`',
+        })
+        .meta({ description: 'A host name or a URI.' }),
+      64,
+      'Server certificates must have one of these subject alternative names. `serverName` is then only used for SNI.',
+    )
+      .min(1)
+      .meta({ protects: true })
+      .optional(),
     insecureSkipVerify: flag('Disables the verification of server certificates.').default(false),
   })
   .meta({
@@ -35,6 +49,8 @@ export const mtlsSchema = z
   });
 
 export function checkMtls(mtls: z.infer<typeof mtlsSchema> | undefined): [path: string, message: string][] {
+  if (mtls?.subjectAltNames !== undefined && mtls.insecureSkipVerify)
+    return [['mtls.insecureSkipVerify', '`subjectAltNames` needs verified certificates; remove `insecureSkipVerify`']];
   if (mtls === undefined || (mtls.certBase64 === undefined) === (mtls.keyBase64 === undefined)) return [];
   return [['mtls', 'only one of `certBase64` and `keyBase64` is set; set both']];
 }

@@ -49,6 +49,7 @@ export { splitAuthUrl } from './forward-auth/schema.ts';
 export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';
 export type { Action, Condition, Step } from './rewriter/schema.ts';
+export { mtlsSchema } from './mtls-schema.ts';
 export { checkPool } from './pool-rules.ts';
 
 // A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.

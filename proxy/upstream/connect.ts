@@ -15,6 +15,7 @@ import type { UpstreamContent, UpstreamProtocol } from '#proxy/contract/units.ts
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { authorityFault, readKeyPair } from '#proxy/primitives/crypto/key-pair.ts';
 import { tieTransport } from '#proxy/http/socket-events.ts';
+import { expectAltNames, type IdentityCheck } from './alt-names.ts';
 import type { ConnectPolicy } from './connect-policy.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
 
@@ -36,6 +37,8 @@ export class TlsTarget {
   /** Name for SNI and for the certificate; `` = the address itself is checked and no SNI is sent. */
   readonly servername: string;
   readonly verify: boolean;
+  /** Replaces the check of `servername`. */
+  readonly checkIdentity: IdentityCheck | null;
   /**
    * Saved only after the certificate was verified, because Node does not check the name again on resumption.
    */
@@ -44,10 +47,11 @@ export class TlsTarget {
     this.session = session;
   };
 
-  constructor(context: SecureContext, servername: string, verify: boolean) {
+  constructor(context: SecureContext, servername: string, verify: boolean, subjectAltNames?: readonly string[]) {
     this.context = context;
     this.servername = servername;
     this.verify = verify;
+    this.checkIdentity = subjectAltNames === undefined ? null : expectAltNames(subjectAltNames);
   }
 }
 
@@ -275,6 +279,7 @@ function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | nul
     servername: tls.servername,
     ...(tls.session === null ? {} : { session: tls.session }),
     rejectUnauthorized: tls.verify,
+    ...(tls.checkIdentity === null ? {} : { checkServerIdentity: tls.checkIdentity }),
     ALPNProtocols: offers[target.protocol],
   };
   const socket = connectTls(options);

@@ -444,7 +444,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   private tlsTarget(servername: string): TlsTarget {
     this.secureContext ??= tlsContext(this.content.tls);
-    return new TlsTarget(this.secureContext, servername, this.content.tls.verify);
+    return new TlsTarget(this.secureContext, servername, this.content.tls.verify, this.content.tls.subjectAltNames);
   }
 }
 
@@ -474,6 +474,7 @@ function sameTls(a: UpstreamContent, b: UpstreamContent): boolean {
     a.tls.verify === b.tls.verify &&
     a.tls.ca === b.tls.ca &&
     a.tls.serverName === b.tls.serverName &&
+    a.tls.subjectAltNames?.join(' ') === b.tls.subjectAltNames?.join(' ') &&
     a.tls.certificate === b.tls.certificate &&
     a.tls.key === b.tls.key
   );
