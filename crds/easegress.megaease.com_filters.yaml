@@ -321,6 +321,15 @@ spec:
                       type: string
                       maxLength: 253
                       description: 'Name to request (SNI) and to expect in server certificates. Default: the name or address of each server.'
+                    subjectAltNames:
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 2048
+                        description: A host name or a URI.
+                      description: Server certificates must have one of these subject alternative names. `serverName` is then only used for SNI.
+                      x-kubernetes-list-type: atomic
                     insecureSkipVerify:
                       type: boolean
                       description: Disables the verification of server certificates.
