@@ -114,6 +114,12 @@ const ownerContent = z.strictObject({
   challenges: z.literal(true).optional(),
   /** Paths are compared without empty segments and dot segments, as in nginx. */
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
+  /** The owner has no hosts to itself. Its paths compete with those of others (router/merged-routes.ts). */
+  merged: z.literal(true).optional().meta({ since: 14, protects: true }),
+  /** For a merged owner: unmatched requests for its hosts do not go on to an owner of all hosts, who may be another tenant. */
+  keepsHosts: z.literal(true).optional().meta({ since: 14, protects: true }),
+  /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/server-names.ts). */
+  serverNames: strings.optional().meta({ since: 14 }),
   /** Live units; set only on an https listener. */
   certificates: z.array(unitName).optional(),
   tls: hostTls.optional().meta({ since: 12, protects: true }),
@@ -169,6 +175,8 @@ export const pathContent = z.strictObject({
     .strictObject({ weight: z.number().int().min(1), rest: z.number().int().min(0) })
     .optional()
     .meta({ since: 13, protects: true }),
+  /** In a merged owner: an equally specific path of the host's owner is older and takes precedence. */
+  yields: z.literal(true).optional().meta({ since: 14, protects: true }),
   rewriteTarget: z.string(),
   /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),
@@ -185,6 +193,8 @@ export type PathContent = z.infer<typeof pathContent>;
 /** One rule of an owner. Name: `rule/<owner key>/<index>`. Empty `hosts` = any host. */
 const ruleContent = z.strictObject({
   hosts: z.array(hostMatch),
+  /** For merged owners: exact names and suffixes among `hosts` that the rule does not serve. */
+  exceptHosts: z.array(hostMatch).optional().meta({ since: 14, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   paths: z.array(pathContent),
 });

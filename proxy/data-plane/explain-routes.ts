@@ -8,6 +8,7 @@ import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import { headerText, queryValue } from '#proxy/primitives/request-path.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
 import { compileHost, hostOf } from '#proxy/router/host.ts';
+import { MergedRoutes } from '#proxy/router/merged-routes.ts';
 import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
@@ -15,6 +16,8 @@ import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.t
 
 export interface Routed {
   readonly owner: OwnerRouter<PipelineContent>;
+  /** The owners whose paths count for the host, `owner` included. */
+  readonly competing: readonly OwnerRouter<PipelineContent>[];
   readonly match: RouteMatch<PipelineContent>;
   readonly head: RequestHead;
   readonly ip: string;
@@ -52,7 +55,8 @@ export function considerRoutes(routed: Routed): Considered {
   let untried = 0;
   /** The last path that took requests leaves some of them to the next one. */
   let shared = false;
-  for (const rule of owner.ruleNames) {
+  for (const [of, rule] of routed.competing.flatMap((one) => one.ruleNames.map((name) => [one, name] as const))) {
+    const asked = { ...routed, owner: of };
     const content = routed.rule(rule);
     if (content === null) {
       all.push({
@@ -64,7 +68,7 @@ export function considerRoutes(routed: Routed): Considered {
       });
       continue;
     }
-    if (!mayHaveHost(content, routed.head.authority) || askAlone(routed, closedRule(rule, content)) === 'NoRoute') {
+    if (!mayHaveHost(content, routed.head.authority) || askAlone(asked, closedRule(rule, content)) === 'NoRoute') {
       all.push({ rule, path: null, match: textOfHosts(content.hosts), verdict: 'host', reason: 'is for other hosts' });
       continue;
     }
@@ -74,10 +78,12 @@ export function considerRoutes(routed: Routed): Considered {
         untried++;
         continue;
       }
-      const judged: Judged = taken ? selected(path) : judgePath(routed, { rule, content, path, shared });
+      const judged: Judged = taken ? selected(path) : judgePath(asked, { rule, content, path, shared });
       all.push({ rule, path: index, match: textOfPath(path), ...judged });
       if (taken || judged.verdict === 'shares') {
-        shared = owner.content.semantics === 'ordered' && (path.share?.rest ?? 0) > 0;
+        shared =
+          (of.content.semantics === 'ordered' || (of === owner && of.content.merged === true)) &&
+          (path.share?.rest ?? 0) > 0;
       }
     }
   }
@@ -158,7 +164,11 @@ function unmetConditions(path: PathContent, head: RequestHead, fits: (only: Part
 
 function askAlone({ owner, head, ip }: Routed, rule: CompiledRule<PipelineContent>): ProxyErrorCode | null {
   const open = { ...owner.content, rules: [], precedence: owner.precedence, ipFilter: null };
-  return compileOwner(owner.name, open, [rule]).route(head, ip, new RouteMatch<PipelineContent>());
+  const alone = compileOwner(owner.name, open, [rule]);
+  if (open.merged !== true) return alone.route(head, ip, new RouteMatch<PipelineContent>());
+  const merged = new MergedRoutes<PipelineContent>();
+  merged.add(alone);
+  return merged.route(null, head, ip, new RouteMatch<PipelineContent>());
 }
 
 const distances: Partial<Record<Verdict, number>> = { selected: 0, shares: 0, path: 2, host: 3 };

@@ -24,6 +24,7 @@ import { hostName } from '#proxy/primitives/host-name.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
 import { applyRoute } from '#proxy/router/apply.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
+import { type CompiledHost, hostOf } from '#proxy/router/host.ts';
 import { HostTable } from '#proxy/router/host-table.ts';
 import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
@@ -98,17 +99,29 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   const match = new RouteMatch<PipelineContent>();
   const solver = isAcmeChallenge(head.target) ? table.chooseSolver(head.authority) : null;
   const solved = solver !== null && solver.route(head, question.ip, match) !== 'NoRoute';
-  const owner = solved ? solver : table.choose(head.authority);
-  if (owner === null) {
+  let refusal = solved
+    ? solver.route(head, question.ip, match)
+    : table.route(table.choose(head.authority), head, question.ip, match);
+  const sharing = routers.filter((router) => isMergedFor(router, head.authority));
+  const owner = routers.find((router) => router === match.owner) ?? sharing[0];
+  if (owner === undefined) {
     const code = isAcmeChallenge(head.target) ? 'RouteUnavailable' : 'NoRoute';
     const { status } = proxyErrors[code];
     const answer = `${status}: no object on ${listener} has the host ${JSON.stringify(question.authority)}`;
     return { ...nothing(answer), status, listener };
   }
-  let refusal = owner.route(head, question.ip, match);
   // No encoding of a challenge path reaches the rules of an HTTPServer.
   if (isAcmeChallenge(match.text) && owner.content.semantics !== 'longest') refusal = 'RouteUnavailable';
-  return explained({ ...asked, owner, match, refusal });
+  const certifier = table.chooseCertifier(head.authority) ?? owner;
+  const competing = new Set([owner, solved ? owner : (table.choose(head.authority) ?? owner), ...sharing]);
+  return explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
+}
+
+function isMergedFor({ content, rules }: Router, authority: string): boolean {
+  if (content.merged !== true) return false;
+  const host = hostOf(authority) ?? '';
+  const has = ({ kind, value }: CompiledHost): boolean => (kind === 'exact' ? host === value : host.endsWith(value));
+  return rules.some(({ hosts, exceptHosts }) => hosts.some(has) && !exceptHosts.some(has));
 }
 
 /** The gateway sees no requests on such connections. The status is the one that the access log would record. */
@@ -137,6 +150,9 @@ interface Found {
   readonly ip: string;
   readonly scheme: 'http' | 'https';
   readonly owner: Router;
+  readonly certifier: Router;
+  /** The owners whose paths count for the host. */
+  readonly competing: readonly Router[];
   readonly match: RouteMatch<PipelineContent>;
   readonly refusal: ProxyErrorCode | null;
 }
@@ -170,12 +186,12 @@ function explained(found: Found): Explanation {
   };
 }
 
-function certificateOf({ units, owner, head, listener }: Found): ExplainedCertificate | null {
+function certificateOf({ units, certifier, head, listener }: Found): ExplainedCertificate | null {
   const content = contentOf(units.get(listener), 'listener');
   if (content === null) return null;
   return explainCertificate({
     host: hostName(head.authority),
-    owner: hostOwnerOf(owner),
+    owner: hostOwnerOf(certifier),
     listener: { name: listener, content },
     owners: ofKind(units, 'owner')
       .filter((each) => each.content.listener === listener)
@@ -242,9 +258,9 @@ function cut(lines: string[]): string[] {
 }
 
 /** Owners that would get the request without this one. */
-function rivalsOf({ routers, owner, head }: Found): string[] {
+function rivalsOf({ routers, competing, head }: Found): string[] {
   const rivals = routers.filter((router) => {
-    if (router === owner || router.content.challenges === true) return false;
+    if (competing.includes(router) || router.content.challenges === true) return false;
     const alone = new HostTable<PipelineContent>();
     alone.set(router);
     return alone.choose(head.authority) !== null;
@@ -261,7 +277,7 @@ function routersOf(units: Units, listener: string, authority: string): Router[] 
       const rule = contentOf(units.get(name), 'rule');
       return rule === null || mayHaveHost(rule, authority);
     });
-    if (names.length === 0) return [];
+    if (names.length === 0 && content.serverNames === undefined) return [];
     const rules = names.map((name) => ruleOf(units, name, { slot, semantics: content.semantics }));
     return [compileOwner(unit.name, content, rules)];
   });

@@ -133,7 +133,7 @@ export class Routes {
   }
 
   ownerOf(listener: string, host: string): HostOwner | null {
-    const owner = this.table(listener).choose(host);
+    const owner = this.table(listener).chooseCertifier(host);
     return owner === null ? null : hostOwnerOf(owner);
   }
 

@@ -44,8 +44,16 @@ export function rawRest(rawPath: string, bytes: number): string {
 
 /** First value of a query parameter as Go's url.Query().Get gives it: decoded, `` when missing or malformed. */
 export function queryValue(target: string, key: string): string {
+  return findQuery(target, key) ?? '';
+}
+
+export function hasQuery(target: string, key: string): boolean {
+  return findQuery(target, key) !== null;
+}
+
+function findQuery(target: string, key: string): string | null {
   let from = target.indexOf('?') + 1;
-  if (from === 0) return '';
+  if (from === 0) return null;
   while (from <= target.length) {
     let end = target.indexOf('&', from);
     if (end === -1) end = target.length;
@@ -57,7 +65,7 @@ export function queryValue(target: string, key: string): string {
     }
     from = end + 1;
   }
-  return '';
+  return null;
 }
 
 /** Header bytes (one character per byte) as text; the bytes as they are when they are no UTF-8. */

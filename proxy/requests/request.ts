@@ -68,19 +68,20 @@ function serve(
   const solver = isAcmeChallenge(target) ? listener.hosts.chooseSolver(head.authority) : null;
   const solved = solver !== null && solver.route(head, run.realIp, match) !== 'NoRoute';
   const owner = solved ? solver : listener.hosts.choose(head.authority);
-  if (owner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : 'NoRoute');
-  if (!solved && isVerifiedForOthers(exchange.peer.tls, owner.content.tls?.clients?.id)) {
+  if (!solved && owner !== null && isVerifiedForOthers(exchange.peer.tls, owner.content.tls?.clients?.id)) {
     return run.refuse(
       'Misdirected',
       undefined,
       'the connection has other settings for client certificates than the host',
     );
   }
-  const refusal = owner.route(head, run.realIp, match);
+  const refusal = solved ? solver.route(head, run.realIp, match) : listener.hosts.route(owner, head, run.realIp, match);
+  const winner = match.owner;
+  if (winner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
   run.noteRoute(match);
   // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
   const challenge = isAcmeChallenge(match.text);
-  if (challenge && owner.content.semantics !== 'longest') return run.refuse('RouteUnavailable');
+  if (challenge && winner.content.semantics !== 'longest') return run.refuse('RouteUnavailable');
   if (refusal !== null) return run.refuse(refusal);
 
   const redirect = match.path?.redirect ?? null;
@@ -90,7 +91,7 @@ function serve(
   }
   const main = match.slot?.current ?? null;
   if (main === null) return run.refuse('RouteUnavailable');
-  const { before, after, fallthrough } = owner.content;
+  const { before, after, fallthrough } = winner.content;
   if (!run.usePipelines(main, pipelineOf(listener, before), pipelineOf(listener, after), fallthrough)) {
     return run.refuse('RouteUnavailable');
   }
@@ -124,16 +125,17 @@ function shed(listener: ListenerRuntime, run: RequestRun, what: ShedRequest, det
 }
 
 /**
- * RFC 9110 15.5.20: the connection was opened for a host with another certificate. This does not apply if the default
- * certificate was served or the client sent no SNI. Trusted peers are proxies, which reuse connections for all hosts, and
+ * RFC 9110 15.5.20: the connection was opened for a host with another certificate, or for another listener of a Gateway.
+ * This does not apply if the client sent no SNI. Trusted peers are proxies, which reuse connections for all hosts, and
  * would forward the 421 to clients that cannot react to it.
  */
-function misdirected({ certificateOf, port }: ListenerRuntime, { head, peer }: Exchange): boolean {
+function misdirected({ certificateOf, hosts, port }: ListenerRuntime, { head, peer }: Exchange): boolean {
   const servername = peer.tls?.servername ?? '';
   if (servername === '' || certificateOf === undefined) return false;
   const host = hostOf(head.authority);
   if (host === null || host === '' || host === servername) return false;
-  return certificateOf(host) !== certificateOf(servername) && !port.trustedPeers.has(peer.address);
+  const differs = certificateOf(host) !== certificateOf(servername) || hosts.isForOtherListener(servername, host);
+  return differs && !port.trustedPeers.has(peer.address);
 }
 
 /**

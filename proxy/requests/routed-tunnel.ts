@@ -30,7 +30,7 @@ export class RoutedTunnel implements OpenTunnel {
   /** A route whose pipeline is not built still counts: only removed routes end tunnels. */
   isRouted(): boolean {
     const owner = this.hosts.choose(this.asked.authority);
-    return owner !== null && owner.route(this.asked, this.realIp, new RouteMatch()) === null;
+    return this.hosts.route(owner, this.asked, this.realIp, new RouteMatch()) === null;
   }
 
   end(): void {

@@ -22,6 +22,17 @@ interface Pattern<V extends object> {
 
 type Lists<V extends object> = Map<string, Listed<V>>;
 
+/** Above the length of any wildcard. */
+const exactSpecificity = 1024;
+export const regexpSpecificity = 1;
+
+/** Higher wins. */
+export function specificityOf({ kind, value }: CompiledHost): number {
+  if (kind === 'exact') return exactSpecificity;
+  if (kind === 'any') return 0;
+  return kind === 'regexp' ? regexpSpecificity : regexpSpecificity + value.length;
+}
+
 /** Values with the same pattern are sorted by `compare`. */
 export class HostIndex<V extends object> {
   private readonly compare: Compare<V>;
@@ -36,6 +47,8 @@ export class HostIndex<V extends object> {
   /** The others (`*foo.io`), longest first. */
   private readonly odd: Pattern<V>[] = [];
   private readonly regexps = new Map<string, Pattern<V>>();
+  /** Length of the pattern that bestWildcard() found last. */
+  private wildcardLength = 0;
   private any: Listed<V> | null = null;
 
   constructor(compare: Compare<V>) {
@@ -111,6 +124,14 @@ export class HostIndex<V extends object> {
     return this.bestWildcard(host) ?? this.bestRegexp(host) ?? (this.any === null ? null : firstOf(this.any));
   }
 
+  /** specificityOf() the pattern that best() chooses; negative if there is none. */
+  specificity(host: string): number {
+    if (this.exact.has(host)) return exactSpecificity;
+    if (this.bestWildcard(host) !== null) return regexpSpecificity + this.wildcardLength;
+    if (this.bestRegexp(host) !== null) return regexpSpecificity;
+    return this.any === null ? -1 : 0;
+  }
+
   private bestWildcard(host: string): V | null {
     let best: V | null = null;
     let length = 0;
@@ -152,6 +173,7 @@ export class HostIndex<V extends object> {
         length = pattern.value.length;
       }
     }
+    this.wildcardLength = length;
     return best;
   }
 

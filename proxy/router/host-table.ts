@@ -1,11 +1,16 @@
 // Chooses the owner of a host on a listener. The precedence is exact host, longest wildcard, regular expression,
 // catch-all. Ties go to the lower rank, then the older owner, then the smaller key. Only the chosen owner's rules
-// apply.
+// apply, and those of merged owners (merged-routes.ts).
 
 import type { OwnerContent } from '#proxy/contract/units.ts';
+import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
+import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import { type CompiledHost, hostOf } from './host.ts';
-import { HostIndex } from './host-index.ts';
-import type { OwnerRouter } from './owner.ts';
+import { HostIndex, specificityOf } from './host-index.ts';
+import { MergedRoutes } from './merged-routes.ts';
+import { comparePrecedence, type OwnerRouter } from './owner.ts';
+import type { RouteMatch } from './route-match.ts';
+import { ServerNames } from './server-names.ts';
 
 interface Entry<T> {
   readonly owner: OwnerRouter<T>;
@@ -20,11 +25,15 @@ export class HostTable<T = unknown> {
   private readonly owners = new HostIndex<OwnerRouter<T>>(byPrecedence);
   /** Owners that only answer challenges. */
   private readonly solvers = new HostIndex<OwnerRouter<T>>(byPrecedence);
+  private readonly merged = new MergedRoutes<T>();
+  private readonly serverNames = new ServerNames<T>();
 
   /** Adds the owner, or replaces the one with the same name. */
   set(owner: OwnerRouter<T>): void {
     this.remove(owner.name);
     if (owner.content.tls !== undefined) this.withTls++;
+    if (owner.content.merged === true) this.merged.add(owner);
+    if (owner.content.serverNames !== undefined) this.serverNames.add(owner, owner.content.serverNames);
     owner.takeChanges();
     const hosts = new Map(owner.hosts().map((host) => [host.key, host]));
     const index = this.indexOf(owner);
@@ -41,13 +50,15 @@ export class HostTable<T = unknown> {
       index.remove(host, entry.owner);
     }
     if (entry.owner.content.tls !== undefined) this.withTls--;
+    this.merged.remove(name);
+    this.serverNames.remove(name);
     this.entries.delete(name);
   }
 
   /** Updates the hosts of `owner` after one of its rules was replaced. */
   update(owner: OwnerRouter<T>): void {
     const entry = this.entries.get(owner.name);
-    if (entry?.owner !== owner) {
+    if (entry?.owner !== owner || owner.content.merged === true) {
       this.set(owner);
       return;
     }
@@ -74,6 +85,30 @@ export class HostTable<T = unknown> {
     return host === null ? null : this.owners.best(host);
   }
 
+  /** Routes a request among `owner`, which choose() returned, and the merged owners. See OwnerRouter.route(). */
+  route(owner: OwnerRouter<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
+    if (owner === null) return this.merged.route(null, head, realIp, out);
+    if (this.merged.isEmpty) return owner.route(head, realIp, out);
+    const specificity = this.owners.specificity(hostOf(head.authority) ?? '');
+    return this.merged.route({ owner, specificity }, head, realIp, out);
+  }
+
+  /** Whether the host belongs to another listener of a Gateway than the one that the server name selected. */
+  isForOtherListener(servername: string, host: string): boolean {
+    const listener = this.serverNames.of(host);
+    return listener !== null && listener !== this.serverNames.of(servername);
+  }
+
+  /** The owner whose certificates count for a server name. A Gateway goes before a less specific owner of the host. */
+  chooseCertifier(servername: string): OwnerRouter<T> | null {
+    const host = hostOf(servername);
+    if (host === null) return null;
+    const listener = this.serverNames.of(host);
+    if (listener === null) return this.owners.best(host);
+    const claimed = Math.max(specificityOf(listener.host), this.merged.specificity(host));
+    return claimed > this.owners.specificity(host) ? listener.owner : this.owners.best(host);
+  }
+
   /** The owner that answers challenges for the host, regardless of who owns the host. */
   chooseSolver(authority: string): OwnerRouter<T> | null {
     const host = hostOf(authority);
@@ -87,11 +122,4 @@ export class HostTable<T = unknown> {
 
 function byPrecedence(a: Pick<OwnerContent, 'precedence'>, b: Pick<OwnerContent, 'precedence'>): number {
   return comparePrecedence(a.precedence, b.precedence);
-}
-
-function comparePrecedence(a: OwnerContent['precedence'], b: OwnerContent['precedence']): number {
-  if (a.rank !== b.rank) return a.rank - b.rank;
-  if (a.createdAt !== b.createdAt) return a.createdAt < b.createdAt ? -1 : 1;
-  if (a.key === b.key) return 0;
-  return a.key < b.key ? -1 : 1;
 }

@@ -45,10 +45,10 @@ export class OwnerRouter<T = unknown> {
   /** Names of the units of its rules, in their order. */
   readonly ruleNames: readonly string[];
   readonly content: OwnerPolicy;
+  readonly rules: CompiledRule<T>[];
   private readonly ipFilter: IpFilter | null;
   private readonly clientMaxBodySize: number;
   private readonly groups: RuleGroups<T>;
-  private readonly rules: CompiledRule<T>[];
   /** Hosts of replaced rules since the host table last asked. */
   private touched: Map<string, CompiledHost> | null = null;
 
@@ -63,7 +63,8 @@ export class OwnerRouter<T = unknown> {
     this.groups = new RuleGroups(content.semantics);
     this.rules = [...rules];
     if (content.semantics === 'radix') for (const rule of rules) rule.patterns();
-    for (const [index, rule] of rules.entries()) this.groups.add(index, rule);
+    // The host table indexes the rules of all merged owners together.
+    if (content.merged !== true) for (const [index, rule] of rules.entries()) this.groups.add(index, rule);
   }
 
   get ruleCount(): number {
@@ -80,14 +81,8 @@ export class OwnerRouter<T = unknown> {
    * EffortError if the path or a value is too long for the owner's expressions.
    */
   route(head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
-    out.owner = this;
-    out.rule = null;
-    out.path = null;
-    out.slot = null;
-    out.captures = null;
-    out.rewrite = null;
+    out.reset(this, decodedPathOf(head.target));
     out.clientMaxBodySize = this.clientMaxBodySize;
-    out.text = decodedPathOf(head.target);
     if (this.content.normalizesPaths === true) {
       const normal = normalPath(out.text);
       if (normal === null) return 'BadRequest';
@@ -114,8 +109,9 @@ export class OwnerRouter<T = unknown> {
     if (this.content.semantics === 'radix') rule.patterns();
     return () => {
       const former = this.rules[index] as CompiledRule<T>;
-      this.groups.remove(index, former);
       this.rules[index] = rule;
+      if (this.content.merged === true) return;
+      this.groups.remove(index, former);
       this.groups.add(index, rule);
       if (former.hostsKey === rule.hostsKey) return;
       this.touched ??= new Map();
@@ -131,4 +127,11 @@ export class OwnerRouter<T = unknown> {
     this.touched = null;
     return Array.from(touched.values(), (host) => [host, this.groups.claims(host)]);
   }
+}
+
+export function comparePrecedence(a: OwnerContent['precedence'], b: OwnerContent['precedence']): number {
+  if (a.rank !== b.rank) return a.rank - b.rank;
+  if (a.createdAt !== b.createdAt) return a.createdAt < b.createdAt ? -1 : 1;
+  if (a.key === b.key) return 0;
+  return a.key < b.key ? -1 : 1;
 }

@@ -10,7 +10,7 @@ import type { PipelineSlot } from './pipeline-slot.ts';
 /** The part of the owner that is needed after routing. */
 interface MatchedOwner {
   readonly name: string;
-  readonly content: Pick<OwnerContent, 'semantics' | 'accessLogFormat' | 'accessLog' | 'tracing'>;
+  readonly content: Omit<OwnerContent, 'rules' | 'certificates' | 'precedence'>;
 }
 
 export class RouteMatch<T = unknown> {
@@ -27,4 +27,15 @@ export class RouteMatch<T = unknown> {
   /** RadixTree semantics: what the pattern captured, and the parts of its rewrite target. */
   captures: Captures | null = null;
   rewrite: readonly RewritePart[] | null = null;
+
+  /** Forgets the previous result. */
+  reset(owner: MatchedOwner | null, text: string): void {
+    this.owner = owner;
+    this.rule = null;
+    this.path = null;
+    this.slot = null;
+    this.captures = null;
+    this.rewrite = null;
+    this.text = text;
+  }
 }

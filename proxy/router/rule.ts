@@ -31,6 +31,7 @@ export interface CompiledPath<T = unknown> {
   readonly ipFilter: IpFilter | null;
   /** Probability that the path takes a request that matches it. */
   readonly chance: number;
+  readonly yields: boolean;
   readonly rewriteTarget: string;
   /** null = the path answers 503. */
   readonly slot: PipelineSlot<T> | null;
@@ -65,12 +66,15 @@ const longestPatternPrefix = 4095;
 /** Above the limit of any object. The order numbers used by lookups leave room for this many. */
 const maxPaths = 100_000;
 
+const noHosts: readonly CompiledHost[] = [];
+
 export class CompiledRule<T = unknown> {
   readonly name: string;
   /** Claimed hosts. A rule without hosts claims all of them; an unreadable rule may claim none. */
   readonly hosts: readonly CompiledHost[];
   /** Same for rules with the same hosts. */
   readonly hostsKey: string;
+  readonly exceptHosts: readonly CompiledHost[];
   readonly ipFilter: IpFilter | null;
   readonly paths: readonly CompiledPath<T>[];
   /** Pattern of a path without text; `` = such a path matches nothing. */
@@ -79,7 +83,12 @@ export class CompiledRule<T = unknown> {
 
   constructor(
     name: string,
-    parts: { hosts: readonly CompiledHost[]; ipFilter: IpFilter | null; paths: readonly CompiledPath<T>[] },
+    parts: {
+      hosts: readonly CompiledHost[];
+      exceptHosts?: readonly CompiledHost[] | undefined;
+      ipFilter: IpFilter | null;
+      paths: readonly CompiledPath<T>[];
+    },
     openPattern = '',
   ) {
     this.name = name;
@@ -88,6 +97,7 @@ export class CompiledRule<T = unknown> {
       .map((host) => host.key)
       .toSorted()
       .join('\n');
+    this.exceptHosts = parts.exceptHosts ?? noHosts;
     this.ipFilter = parts.ipFilter;
     this.paths = parts.paths;
     this.openPattern = openPattern;
@@ -113,6 +123,9 @@ export function compileRule<T = unknown>(
   const hosts = content.hosts.map((host, i) => buildAt(name, `hosts[${i}].value`, () => compileHost(host)));
   const rule = new CompiledRule<T>(name, {
     hosts: hosts.length === 0 ? [anyHost] : hosts,
+    exceptHosts: content.exceptHosts?.map((host, i) =>
+      buildAt(name, `exceptHosts[${i}].value`, () => compileHost(host)),
+    ),
     ipFilter: compileIpFilter(name, 'ipFilter', content.ipFilter),
     paths: content.paths.map((path, index) => compilePath(name, path, index, slot)),
   });
@@ -183,6 +196,7 @@ function compilePath<T>(
     headers: compileConditions(unit, `${at}.headers`, headers, content.matchAllHeader),
     queries: compileConditions(unit, `${at}.queries`, content.queries, content.matchAllQuery),
     ipFilter: compileIpFilter(unit, `${at}.ipFilter`, content.ipFilter),
+    yields: content.yields === true,
     chance: share === undefined ? 1 : share.weight / (share.weight + share.rest),
   };
 }

@@ -1,0 +1,158 @@
+// The paths that merged owners have for one host pattern, in the order of the Gateway API:
+//
+//   exact path ─▶ regular expression ─▶ longest prefix ─▶ method ─▶ most headers ─▶ most queries ─▶ older owner ─▶ position
+//
+// The specification leaves the place of expressions open. After prefixes, a rule for `/` would hide all of them.
+// A lookup costs one map access per segment of the path. Expressions are tried one by one.
+
+import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import { hasQuery } from '#proxy/primitives/request-path.ts';
+import { type Conditions, headersHold, queriesHold } from './conditions.ts';
+import type { CompiledHost } from './host.ts';
+import { comparePrecedence, type OwnerRouter } from './owner.ts';
+import type { CompiledPath, CompiledRule } from './rule.ts';
+
+export interface Entry<T> {
+  readonly owner: OwnerRouter<T>;
+  readonly rule: CompiledRule<T>;
+  readonly path: CompiledPath<T>;
+  /** See pathRank(). */
+  readonly rank: number;
+}
+
+export interface Asked {
+  readonly head: RequestHead;
+  readonly host: string;
+  /** The decoded, normalized path. */
+  readonly text: string;
+}
+
+/** Above the length of any path. */
+const regexpRank = 2 ** 17;
+const exactRank = regexpRank + 1;
+
+/** How specific a path is; higher wins. A prefix counts by its length, and a path without any text comes last. */
+export function pathRank<T>({ exact, prefix, regexp, regexpLength }: CompiledPath<T>): number {
+  if (exact !== '') return exactRank;
+  if (regexp !== null) return regexpLength === 0 ? regexpRank : regexpLength;
+  return prefix === '' ? -1 : withoutSlash(prefix).length;
+}
+
+export class MatchIndex<T> {
+  readonly host: CompiledHost;
+  size = 0;
+  /** Entries whose owners keep their hosts. */
+  keepers = 0;
+  private readonly exact = new Map<string, Entry<T>[]>();
+  /** By prefix without a trailing slash. */
+  private readonly prefixes = new Map<string, Entry<T>[]>();
+  private readonly expressions: Entry<T>[] = [];
+  /** Bounds the cost of a long path. It never shrinks. */
+  private longestPrefix = 0;
+
+  constructor(host: CompiledHost) {
+    this.host = host;
+  }
+
+  add(entry: Entry<T>): void {
+    const { path } = entry;
+    let list = this.expressions;
+    if (path.regexp === null) {
+      const [map, key] = this.placeOf(path);
+      const known = map.get(key);
+      list = known ?? [];
+      if (known === undefined) map.set(key, list);
+      this.longestPrefix = Math.max(this.longestPrefix, path.prefix.length);
+    }
+    list.splice(list.findLastIndex((other) => compare(other, entry) <= 0) + 1, 0, entry);
+    this.size++;
+    if (entry.owner.content.keepsHosts === true) this.keepers++;
+  }
+
+  /** The entry must have been added. */
+  remove(entry: Entry<T>): void {
+    const [map, key] = this.placeOf(entry.path);
+    const list = entry.path.regexp === null ? (map.get(key) ?? []) : this.expressions;
+    list.splice(list.indexOf(entry), 1);
+    if (map.get(key)?.length === 0) map.delete(key);
+    this.size--;
+    if (entry.owner.content.keepsHosts === true) this.keepers--;
+  }
+
+  /** Throws EffortError. */
+  find(asked: Asked): Entry<T> | null {
+    const { text } = asked;
+    const exact = firstAccepting(this.exact.get(text), asked);
+    if (exact !== null) return exact;
+    const prefixed = this.byPrefix(asked);
+    for (const entry of this.expressions) {
+      if (prefixed !== null && compare(prefixed, entry) < 0) break;
+      if (entry.path.regexp?.test(text) === true && accepts(entry, asked)) return entry;
+    }
+    return prefixed;
+  }
+
+  private byPrefix(asked: Asked): Entry<T> | null {
+    const { text } = asked;
+    let end = text.length <= this.longestPrefix ? text.length : text.lastIndexOf('/', this.longestPrefix);
+    for (; end > 0; end = text.lastIndexOf('/', end - 1)) {
+      const found = firstAccepting(this.prefixes.get(text.slice(0, end)), asked);
+      if (found !== null) return found;
+    }
+    return firstAccepting(this.prefixes.get(''), asked);
+  }
+
+  private placeOf({ exact, prefix }: CompiledPath<T>): [Map<string, Entry<T>[]>, string] {
+    return exact === '' ? [this.prefixes, withoutSlash(prefix)] : [this.exact, exact];
+  }
+}
+
+/** Negative if `a` has more conditions, in the order in which they count. */
+export function compareConditions<T>(a: CompiledPath<T>, b: CompiledPath<T>): number {
+  return (
+    Math.sign(b.methods.length) - Math.sign(a.methods.length) ||
+    countOf(b.headers) - countOf(a.headers) ||
+    countOf(b.queries) - countOf(a.queries)
+  );
+}
+
+function compare<T>(a: Entry<T>, b: Entry<T>): number {
+  return (
+    b.rank - a.rank ||
+    compareConditions(a.path, b.path) ||
+    comparePrecedence(a.owner.precedence, b.owner.precedence) ||
+    a.owner.ruleNames.indexOf(a.rule.name) - b.owner.ruleNames.indexOf(b.rule.name) ||
+    a.path.index - b.path.index
+  );
+}
+
+function firstAccepting<T>(entries: readonly Entry<T>[] | undefined, asked: Asked): Entry<T> | null {
+  if (entries !== undefined) for (const entry of entries) if (accepts(entry, asked)) return entry;
+  return null;
+}
+
+function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
+  const { methods, headers, queries, chance } = path;
+  if (methods.length > 0 && !methods.includes(head.method)) return false;
+  // Unlike in an HTTPServer, a missing value is not an empty one: `.*` asks whether there is any.
+  if (headers !== null) {
+    for (const { key } of headers.entries) if (!head.headers.has(key)) return false;
+    if (!headersHold(headers, head.headers)) return false;
+  }
+  if (queries !== null) {
+    for (const { key } of queries.entries) if (!hasQuery(head.target, key)) return false;
+    if (!queriesHold(queries, head.target)) return false;
+  }
+  for (const { kind, value } of rule.exceptHosts) {
+    if (kind === 'exact' ? host === value : host.endsWith(value)) return false;
+  }
+  return chance === 1 || Math.random() < chance;
+}
+
+function countOf(conditions: Conditions | null): number {
+  return conditions?.entries.length ?? 0;
+}
+
+function withoutSlash(prefix: string): string {
+  return prefix.endsWith('/') ? prefix.slice(0, -1) : prefix;
+}

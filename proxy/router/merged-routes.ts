@@ -1,0 +1,119 @@
+// The owners of a listener that do not own hosts, but share them path by path: routes of the Gateway API. Each route is an
+// owner of its own, so that a change costs one route. A request goes to the most specific host pattern that has a matching
+// path (match-index.ts). The host's owner, if there is one, competes:
+//
+//   Ingresses ('longest')   by the same rule: host, then path, then conditions. The compiler has settled ties by age.
+//   any other owner         keeps the whole host, unless a route has a more specific host and a matching path.
+
+import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
+import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
+import { normalPath } from '#proxy/primitives/normal-path.ts';
+import { beginEffort } from '#proxy/primitives/regexp.ts';
+import { hostOf } from './host.ts';
+import { HostIndex, regexpSpecificity, specificityOf } from './host-index.ts';
+import { type Asked, compareConditions, type Entry, MatchIndex, pathRank } from './match-index.ts';
+import type { OwnerRouter } from './owner.ts';
+import type { RouteMatch } from './route-match.ts';
+import type { CompiledPath } from './rule.ts';
+
+/** The owner of the request's host. */
+export interface Rival<T> {
+  readonly owner: OwnerRouter<T>;
+  /** Of the pattern by which it has the host. */
+  readonly specificity: number;
+}
+
+type Placed<T> = readonly [index: MatchIndex<T>, entry: Entry<T>];
+
+export class MergedRoutes<T> {
+  private readonly byHost = new HostIndex<MatchIndex<T>>(() => 0);
+  /** By the key of the host. */
+  private readonly indexes = new Map<string, MatchIndex<T>>();
+  /** By the name of the owner. */
+  private readonly placed = new Map<string, readonly Placed<T>[]>();
+  /** Scratch space for one lookup. */
+  private readonly found: MatchIndex<T>[] = [];
+
+  get isEmpty(): boolean {
+    return this.indexes.size === 0;
+  }
+
+  /** An earlier owner with the same name must have been removed. */
+  add(owner: OwnerRouter<T>): void {
+    const placed: Placed<T>[] = [];
+    for (const rule of owner.rules) {
+      for (const path of rule.paths) {
+        const entry = { owner, rule, path, rank: pathRank(path) };
+        for (const host of rule.hosts) {
+          let index = this.indexes.get(host.key);
+          if (index === undefined) {
+            index = new MatchIndex(host);
+            this.indexes.set(host.key, index);
+            this.byHost.add(host, index);
+          }
+          index.add(entry);
+          placed.push([index, entry]);
+        }
+      }
+    }
+    this.placed.set(owner.name, placed);
+  }
+
+  remove(name: string): void {
+    for (const [index, entry] of this.placed.get(name) ?? []) {
+      index.remove(entry);
+      if (index.size > 0) continue;
+      this.indexes.delete(index.host.key);
+      this.byHost.remove(index.host, index);
+    }
+    this.placed.delete(name);
+  }
+
+  /** Of the most specific pattern for the host; negative if there is none. */
+  specificity(host: string): number {
+    return this.byHost.specificity(host);
+  }
+
+  /** As OwnerRouter.route(). `out.owner` is the winner. */
+  route(rival: Rival<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
+    if (rival === null) out.reset(null, decodedPathOf(head.target));
+    const refusal = rival === null ? 'NoRoute' : rival.owner.route(head, realIp, out);
+    const host = hostOf(head.authority);
+    const count = host === null ? 0 : this.byHost.collect(host, this.found);
+    if (host === null || count === 0) return refusal;
+    const text = normalPath(out.text);
+    if (text === null) return rival === null ? 'BadRequest' : refusal;
+    const asked: Asked = { head, host, text };
+    const keepsAll = rival !== null && (rival.owner.content.semantics !== 'longest' || refusal === 'IpDenied');
+    let isKept = false;
+    beginEffort();
+    // collect() lists an exact name first, then suffixes from the longest, then any host.
+    for (let i = 0; i < count; i++) {
+      const index = this.found[i] as MatchIndex<T>;
+      const lead = rival === null ? 1 : specificityOf(index.host) - rival.specificity;
+      if (keepsAll ? lead <= 0 : lead < 0 && out.path !== null) break;
+      isKept ||= index.keepers > 0;
+      const entry = index.find(asked);
+      if (entry === null) continue;
+      const { owner, rule, path } = entry;
+      if (lead === 0 && out.path !== null && losesTo(entry, out.path)) break;
+      out.reset(owner, text);
+      out.rule = rule;
+      out.path = path;
+      out.slot = path.slot;
+      out.clientMaxBodySize = path.clientMaxBodySize || owner.content.clientMaxBodySize;
+      return path.slot === null || path.slot.current === null ? 'RouteUnavailable' : null;
+    }
+    if (!isKept || rival === null || rival.specificity > regexpSpecificity) return refusal;
+    out.reset(null, text);
+    return 'NoRoute';
+  }
+}
+
+function losesTo<T>({ path, rank }: Entry<T>, other: CompiledPath<T>): boolean {
+  // Among Ingresses, an expression without a length comes last.
+  const otherRank = other.regexp !== null && other.regexpLength === 0 ? -1 : pathRank(other);
+  const order = otherRank - rank || compareConditions(path, other);
+  return order === 0 ? path.yields : order > 0;
+}
