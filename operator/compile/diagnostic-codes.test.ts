@@ -1,25 +1,17 @@
 // Every finding that the operator can give has been seen: in a golden case, or in a test of the code that reports it.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { diagnosticCodes } from '#proxy/contract/diagnostics.ts';
 
-const testdata = join(import.meta.dirname, 'testdata');
-const sources = join(import.meta.dirname, '../sources');
-const seen = [
-  ...readdirSync(testdata).map((name) => join(testdata, name, 'status.yaml')),
-  ...readdirSync(sources)
-    .filter((file) => file.endsWith('.test.ts'))
-    .map((file) => join(sources, file)),
-  join(import.meta.dirname, 'functions/functions.test.ts'),
-  join(import.meta.dirname, 'knative/ingresses.test.ts'),
-  join(import.meta.dirname, 'ingress/nginx-findings.test.ts'),
-  join(import.meta.dirname, '../resources/ingress-annotations.test.ts'),
-  join(import.meta.dirname, '../../proxy/filters/cors-adaptor/filter.test.ts'),
-  join(import.meta.dirname, '../admission/edit-judge.test.ts'),
-]
-  .map((file) => readFileSync(file, 'utf8'))
+const root = join(import.meta.dirname, '../..');
+const seen = globSync(
+  ['operator/compile/testdata/*/status.yaml', '{operator,proxy/filters,test/integration}/**/*.test.ts'],
+  { cwd: root },
+)
+  .filter((file) => !file.endsWith('diagnostic-codes.test.ts'))
+  .map((file) => readFileSync(join(root, file), 'utf8'))
   .join('\n');
 
 /** Verdicts of proxies and runners, tested there. */
