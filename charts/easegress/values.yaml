@@ -112,6 +112,10 @@ knative:
   enabled: false
   # `ingress-class` in Knative's ConfigMap config-network. Default: <name of the IngressClass>.ingress.networking.knative.dev.
   ingressClass: ''
+# Gateways, HTTPRoutes and GRPCRoutes. The chart does not install their CRDs. See docs/gateway-api.md.
+gatewayAPI:
+  # Serve them. The operator may then read these kinds and write their status, and read ConfigMaps for CA certificates.
+  enabled: false
 
 # -- Functions ----------------------------------------------------------------------------------------------------------
 

@@ -3,7 +3,13 @@
 // that the webhook validates.
 
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
-import { accessRules, type AccessRule, type AccessScope, knativeRules } from '#operator/kubernetes/access.ts';
+import {
+  accessRules,
+  type AccessRule,
+  type AccessScope,
+  gatewayApiRules,
+  knativeRules,
+} from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 
 const scopes: readonly AccessScope[] = ['watched', 'own', 'cluster'];
@@ -15,6 +21,7 @@ const conditions = {
   webhook: 'include "easegress.webhook" .',
   configMaps: '(.Values.references).configMaps',
   knative: '(.Values.knative).enabled',
+  gatewayAPI: '(.Values.gatewayAPI).enabled',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 } as const;
 
@@ -51,7 +58,9 @@ function admittedTemplate(): string {
 }
 
 function scopeTemplate(scope: AccessScope): string {
-  const rules = [...accessRules, ...knativeRules].filter((rule) => rule.scope === scope).map(ruleText);
+  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules]
+    .filter((rule) => rule.scope === scope)
+    .map(ruleText);
   return `\n{{- define "easegress.access.${scope}" -}}\n${rules.join('')}{{- end -}}\n`;
 }
 

@@ -39,6 +39,7 @@ const taken = [
   '--function-namespaces',
   '--function-runtimes',
   '--function-service-accounts',
+  '--gateway-api',
   '--ingress-class',
   '--ingress-controller',
   '--ingress-ports',

@@ -12,6 +12,7 @@ import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
 import { functionLabel } from '#operator/resources/function-revision.ts';
+import { gatewayReferences } from '#operator/resources/gateway/references.ts';
 import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
@@ -41,6 +42,7 @@ interface Reach {
   /** Empty: all. */
   readonly namespace: readonly string[];
   readonly configMaps: boolean;
+  readonly gatewayApi?: boolean;
   readonly functionNamespaces?: readonly string[];
   readonly nginx?: NginxOptions | undefined;
   /** Absent or null: Knative Ingresses are not read. */
@@ -50,7 +52,7 @@ interface Reach {
 /** `named`: the namespaces that the user typed, which must exist. */
 export async function readCluster(
   client: ApiClient,
-  { namespace: namespaces, configMaps, nginx, functionNamespaces = [], knativeClass = null }: Reach,
+  { namespace: namespaces, configMaps, gatewayApi = false, nginx, functionNamespaces = [], knativeClass = null }: Reach,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
   const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
@@ -59,6 +61,7 @@ export async function readCluster(
   const read = await Promise.all(
     listed.flatMap((kind) => {
       if (kind.feature === 'knative' && knativeClass === null) return [];
+      if ((kind.feature === 'gatewayAPI' || kind === namespaceKind) && !gatewayApi) return [];
       if (kind.feature !== 'functions') return [readKind(client, kind, namespaces)];
       return withFunctions.length === 0 ? [] : [readRevisions(client, kind, withFunctions)];
     }),
@@ -71,6 +74,7 @@ export async function readCluster(
   const raws = kept.map(({ raw }) => raw);
   const keys = [
     ...raws.flatMap((raw) => secretReferences(raw, undefined, knativeClass)).map((key) => `Secret/${key}`),
+    ...raws.flatMap(gatewayReferences),
     ...(configMaps ? raws.flatMap((raw) => configMapReferences(raw, nginx)).map((key) => `ConfigMap/${key}`) : []),
   ];
   const referenced = await readReferenced(client, keys, namespaces);

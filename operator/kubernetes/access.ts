@@ -1,6 +1,7 @@
 // All permissions of the operator on the API server, each with its reason. The roles of the chart are generated from this
 // table, and a test removes each permission in turn to see what breaks. Proxies have no permissions.
 
+import { configMapKind } from '#operator/resources/config-map.ts';
 import { clusterKinds, ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
@@ -155,6 +156,22 @@ export const knativeRules: readonly AccessRule[] = [
     verbs: ['patch'],
     feature: 'knative',
     why: 'Knative Services never become ready',
+  },
+];
+
+/** Only granted with `gatewayAPI.enabled`. */
+export const gatewayApiRules: readonly AccessRule[] = [
+  ...resourceKinds
+    .filter(({ feature }) => feature === 'gatewayAPI')
+    .flatMap((kind): AccessRule[] => {
+      const reader = readerOf(kind);
+      const why = `objects of the kind ${kind.kind} get no status`;
+      return [reader, { ...reader, resources: [`${kind.plural}/status`], verbs: ['patch'], why }];
+    }),
+  {
+    ...readerOf(configMapKind),
+    feature: 'gatewayAPI',
+    why: 'the CA certificates of Gateways and BackendTLSPolicies are missing',
   },
 ];
 

@@ -8,6 +8,11 @@ export function collectionPath({ group, version, plural }: ResourceKind, namespa
   return namespace === '' ? `${root}/${plural}` : `${root}/namespaces/${encodeURIComponent(namespace)}/${plural}`;
 }
 
+/** The same collection in the other versions of the kind. */
+export function otherCollectionPaths(kind: ResourceKind, namespace: string): string[] {
+  return (kind.otherVersions ?? []).map((version) => collectionPath({ ...kind, version }, namespace));
+}
+
 export function objectPath(kind: ResourceKind, namespace: string, name: string): string {
   return `${collectionPath(kind, namespace)}/${encodeURIComponent(name)}`;
 }

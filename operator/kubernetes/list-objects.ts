@@ -3,15 +3,21 @@
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
 import type { ApiClient } from './client.ts';
-import { collectionPath } from './collection.ts';
+import { collectionPath, otherCollectionPaths } from './collection.ts';
+import { firstServed } from './first-served.ts';
 import { isExpired } from './trouble.ts';
 import { readApiObject, readPage, type ApiObject } from './watch-lines.ts';
 
 const pageSize = 500;
 
 /** `namespace` `` = all. */
-export async function listObjects(client: ApiClient, kind: ResourceKind, namespace: string): Promise<ApiObject[]> {
-  const path = collectionPath(kind, namespace);
+export function listObjects(client: ApiClient, kind: ResourceKind, namespace: string): Promise<ApiObject[]> {
+  return firstServed(collectionPath(kind, namespace), otherCollectionPaths(kind, namespace), (path) =>
+    list(client, path),
+  );
+}
+
+async function list(client: ApiClient, path: string): Promise<ApiObject[]> {
   const objects: ApiObject[] = [];
   let next = '';
   do {

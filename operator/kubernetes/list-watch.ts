@@ -12,6 +12,7 @@
 import type { Clock } from '#proxy/process/clock.ts';
 import { backOffMs, pauseUntilBack } from './back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from './client.ts';
+import { firstServed } from './first-served.ts';
 import { Silence, stallMs } from './silence.ts';
 import { isExpired, troubleOf, type Trouble } from './trouble.ts';
 import { isBefore, latest } from './versions.ts';
@@ -22,6 +23,8 @@ export interface ListWatchOptions<T> {
   readonly client: ApiClient;
   /** The collection's path, such as `/apis/discovery.k8s.io/v1/endpointslices`. */
   readonly path: string;
+  /** The same collection in other versions, for an API server that does not know `path`. */
+  readonly otherPaths?: readonly string[];
   /** Metadata alone is listed and watched (PartialObjectMetadata). */
   readonly metadataOnly: boolean;
   /** Name of the one object that is meant; default: all of the collection. */
@@ -126,6 +129,8 @@ export class ListWatch<T> implements Disposable {
   /** Versions at which objects were deleted, to distinguish repeated events from new ones. Bounded. */
   private readonly gone = new Map<string, string>();
   private readonly ended = new AbortController();
+  /** The path that the API server last knew. */
+  private path: string;
   private failures = 0;
   private paged = true;
   private silence: 'none' | 'cut' | 'refused' = 'none';
@@ -144,6 +149,7 @@ export class ListWatch<T> implements Disposable {
 
   constructor(options: ListWatchOptions<T>) {
     this.options = options;
+    this.path = options.path;
   }
 
   /** Resolves when it was disposed. */
@@ -188,10 +194,7 @@ export class ListWatch<T> implements Disposable {
    * version and would send no events until it has caught up.
    */
   private async compareTime(signal: AbortSignal): Promise<void> {
-    const { client, path, metadataOnly } = this.options;
-    const accept = metadataOnly ? metadataListType : 'application/json';
-    const query = { ...this.selector(), limit: '1' };
-    const page = readPage(await client.request({ path, query, accept, signal }));
+    const page = await this.ask({ ...this.selector(), limit: '1' }, signal);
     this.doubtful = false;
     if (this.isOlder(page)) this.version = '';
   }
@@ -262,13 +265,11 @@ export class ListWatch<T> implements Disposable {
   }
 
   private async page(next: string, signal: AbortSignal): Promise<Page> {
-    const { client, path, metadataOnly } = this.options;
-    const limit = metadataOnly ? metadataPageSize : pageSize;
+    const limit = this.options.metadataOnly ? metadataPageSize : pageSize;
     const pages = this.paged ? { limit: String(limit), ...(next === '' ? {} : { continue: next }) } : {};
     const query = { ...pages, ...this.selector() };
     try {
-      const accept = metadataOnly ? metadataListType : 'application/json';
-      return readPage(await client.request({ path, query, accept, signal }));
+      return await this.ask(query, signal);
     } catch (error) {
       // A list that took so long that its version was compacted away is asked for in one piece.
       if (isExpired(error) && next !== '') this.paged = false;
@@ -276,8 +277,18 @@ export class ListWatch<T> implements Disposable {
     }
   }
 
+  private ask(query: Record<string, string>, signal: AbortSignal): Promise<Page> {
+    const { client, path: preferred, otherPaths = [], metadataOnly } = this.options;
+    const accept = metadataOnly ? metadataListType : 'application/json';
+    return firstServed(preferred, otherPaths, async (path) => {
+      const page = readPage(await client.request({ path, query, accept, signal }));
+      this.path = path;
+      return page;
+    });
+  }
+
   private async watch(signal: AbortSignal): Promise<void> {
-    const { client, path, metadataOnly, clock, random } = this.options;
+    const { client, metadataOnly, clock, random } = this.options;
     this.counts.watches++;
     const begun = clock.now();
     const lines = new WatchLines();
@@ -306,7 +317,7 @@ export class ListWatch<T> implements Disposable {
         this.silence = 'none';
         this.failingSince = null;
       };
-      await client.stream({ path, query, accept, signal: timer.signal, silenceMs: 0 }, take, opened);
+      await client.stream({ path: this.path, query, accept, signal: timer.signal, silenceMs: 0 }, take, opened);
     } catch (error) {
       if (timer.tooLong && !signal.aborted) {
         this.counts.stalled++;

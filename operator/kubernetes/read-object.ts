@@ -19,6 +19,8 @@ export interface KeptObject {
 export interface Observed {
   readonly uid: string;
   readonly version: string;
+  /** Set if the cluster serves the kind in one of its `otherVersions` only. Writes must use that one. */
+  readonly servedVersion?: string;
   readonly status: Mapping;
   /** Field managers of this product (`easegress/…`) that own something of its status. */
   readonly managers: readonly string[];
@@ -43,11 +45,17 @@ export function readKept(kind: ResourceKind, object: ApiObject): KeptObject {
         ? {
             uid: textOf(metadata['uid']),
             version: metadata.resourceVersion,
+            ...servedVersionOf(kind, object),
             status: mappingOf(object['status']),
             managers: statusManagers(metadata['managedFields']),
           }
         : null,
   };
+}
+
+function servedVersionOf({ group, otherVersions }: ResourceKind, object: ApiObject): Pick<Observed, 'servedVersion'> {
+  const servedVersion = otherVersions?.find((version) => object['apiVersion'] === `${group}/${version}`);
+  return servedVersion === undefined ? {} : { servedVersion };
 }
 
 const noTexts: Readonly<Record<string, string>> = Object.freeze({});

@@ -34,7 +34,7 @@ export const referenceGrantKind = {
   kind: 'ReferenceGrant',
   group: 'gateway.networking.k8s.io',
   version: 'v1beta1',
-  otherVersions: ['v1', 'v1alpha2'],
+  otherVersions: ['v1'],
   plural: 'referencegrants',
   singular: 'referencegrant',
   shortNames: [],

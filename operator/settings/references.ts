@@ -1,4 +1,4 @@
-// What filters may take values from, besides Secrets.
+// What the operator reads from a cluster only if it is told to, because that needs more permissions.
 
 import { z } from 'zod';
 import { oneOf } from '#proxy/process/flags.ts';
@@ -8,6 +8,10 @@ export const referenceFields = {
     .transform((text) => text === 'true')
     .prefault('false')
     .describe('read the ConfigMaps of the cluster that filters refer to'),
+  gatewayApi: oneOf('true', 'false')
+    .transform((text) => text === 'true')
+    .prefault('false')
+    .describe("read the cluster's Gateways, routes and BackendTLSPolicies; those in files are always read"),
   customFiltersFrom: z
     .string()
     .regex(/^([a-z0-9][-a-z0-9]{0,62})?$/, 'the name of one namespace')

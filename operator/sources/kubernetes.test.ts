@@ -35,7 +35,7 @@ describe('the first objects that are told', () => {
   });
 
   it.each([
-    ['the cluster lacks', [refuses(404)]],
+    ['the cluster lacks in all of its versions', [refuses(404), refuses(404)]],
     ['the operator may not read', [refuses(403), refuses(403)]],
   ])('do not wait for an optional kind that %s', async (_, refusals) => {
     expect(await firstSeen([httpServerKind, listed], [referenceGrantKind, ...refusals])).toEqual(['HTTPServer/a']);

@@ -6,7 +6,7 @@
 // Afterwards, a read failure never causes an object to be reported as deleted.
 
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
-import { collectionPath, objectPath } from '#operator/kubernetes/collection.ts';
+import { collectionPath, objectPath, otherCollectionPaths } from '#operator/kubernetes/collection.ts';
 import {
   ListWatch,
   type Change,
@@ -20,6 +20,7 @@ import { readApiObject, type ApiObject } from '#operator/kubernetes/watch-lines.
 import type { Clock } from '#proxy/process/clock.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
+import { gatewayReferences } from '#operator/resources/gateway/references.ts';
 import { clusterKinds, ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating } from '#operator/resources/namespace.ts';
@@ -91,6 +92,12 @@ interface Watched {
     Disposable;
 }
 
+interface KeptNamespace {
+  readonly terminating: boolean;
+  /** Null if its labels are not needed. */
+  readonly raw: RawObject | null;
+}
+
 class ClusterSource implements KubernetesSource {
   private readonly options: KubernetesOptions;
   private readonly watched: Watched[] = [];
@@ -131,11 +138,11 @@ class ClusterSource implements KubernetesSource {
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void> {
     if (this.ended.signal.aborted) return this.first.promise;
     this.listener = listener;
-    const { namespaces, configMaps = false, kinds = clusterKinds } = this.options;
+    const { namespaces, configMaps = false, gatewayApi = false, kinds = clusterKinds } = this.options;
     for (const kind of kinds) {
-      if (kind.feature === 'configMaps' && !configMaps) continue;
+      if (kind.feature === 'configMaps' && !configMaps && !gatewayApi) continue;
       if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
-      if (kind.feature === 'gatewayAPI' && this.options.gatewayApi !== true) continue;
+      if (kind.feature === 'gatewayAPI' && !gatewayApi) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.feature === 'functions') {
         for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);
@@ -215,6 +222,7 @@ class ClusterSource implements KubernetesSource {
     const shared = {
       client,
       path,
+      otherPaths: otherCollectionPaths(kind, namespace),
       metadataOnly,
       ...(kind.feature === 'functions' ? { labels: `${ownGroup}/function` } : {}),
       clock,
@@ -234,7 +242,10 @@ class ClusterSource implements KubernetesSource {
     shared: Omit<ListWatchOptions<never>, 'keep' | 'tell'>,
   ): Watched['listWatch'] {
     if (kind.fetch === 'metadata') {
-      const keep = ({ metadata }: ApiObject): boolean => isTerminating(metadata);
+      const keep = (object: ApiObject): KeptNamespace => ({
+        terminating: isTerminating(object.metadata),
+        raw: this.options.gatewayApi === true ? readKept(kind, object).raw : null,
+      });
       return new ListWatch({ ...shared, keep, tell: (changes) => this.namespacesChanged(changes) });
     }
     if (kind.fetch === 'referenced') {
@@ -248,11 +259,16 @@ class ClusterSource implements KubernetesSource {
    * One that is gone says nothing new: watches of other kinds may be late, and their objects must not come back for a
    * moment.
    */
-  private namespacesChanged(changes: readonly Change<boolean>[]): void {
+  private namespacesChanged(changes: readonly Change<KeptNamespace>[]): void {
     for (const change of changes) {
-      if (change.type === 'delete') continue;
-      const { name } = keyOfPath('Namespace', change.key);
-      this.outbox.push({ type: 'namespace', name, terminating: change.value });
+      const key = keyOfPath('Namespace', change.key);
+      if (change.type === 'delete') {
+        if (this.options.gatewayApi === true) this.outbox.push({ type: 'delete', key });
+        continue;
+      }
+      const { terminating, raw } = change.value;
+      this.outbox.push({ type: 'namespace', name: key.name, terminating });
+      if (raw !== null) this.outbox.push({ type: 'upsert', object: raw });
     }
     this.flush();
   }
@@ -282,9 +298,8 @@ class ClusterSource implements KubernetesSource {
 
   private referencesOf(raw: RawObject): readonly string[] {
     const secrets = of('Secret', secretReferences(raw, this.options.className, this.options.knativeClass));
-    return this.options.configMaps === true
-      ? [...secrets, ...of('ConfigMap', configMapReferences(raw, this.options.nginx))]
-      : secrets;
+    const configMaps = this.options.configMaps === true ? configMapReferences(raw, this.options.nginx) : [];
+    return [...secrets, ...of('ConfigMap', configMaps), ...gatewayReferences(raw)];
   }
 
   private removed(object: ObjectKey): void {

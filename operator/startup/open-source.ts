@@ -69,6 +69,7 @@ export function clusterSource(settings: OperatorSettings, client: ApiClient, log
     namespaces,
     className,
     configMaps,
+    gatewayApi: settings.gatewayApi,
     functionNamespaces: settings.functionNamespaces,
     knativeClass: servedKnativeClass(settings),
     secrets,

@@ -71,6 +71,60 @@
   resources: [ingresses/status]
   verbs: [patch]
 {{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, Gateways are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gateways]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind Gateway get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gateways/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, HTTPRoutes are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [httproutes]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind HTTPRoute get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [httproutes/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, GRPCRoutes are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [grpcroutes]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind GRPCRoute get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [grpcroutes/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, BackendTLSPolicies have no effect.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [backendtlspolicies]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind BackendTLSPolicy get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [backendtlspolicies/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, the CA certificates of Gateways and BackendTLSPolicies are missing.
+- apiGroups: ['']
+  resources: [configmaps]
+  verbs: [get, list, watch]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.own" -}}
@@ -141,6 +195,18 @@
   resources: [validatingwebhookconfigurations]
   resourceNames: ['{{ include "easegress.webhookName" . }}']
   verbs: [list, watch, patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, Gateways are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gatewayclasses]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind GatewayClass get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gatewayclasses/status]
+  verbs: [patch]
 {{- end }}
 {{- end -}}
 

@@ -51,6 +51,9 @@ spec:
             - --private-port={{ include "easegress.private.port" . }}
             - --private-host={{ include "easegress.fullname" . }}-private.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
             {{- end }}
+            {{- if (.Values.gatewayAPI).enabled }}
+            - --gateway-api=true
+            {{- end }}
             {{- if (.Values.knative).enabled }}
             - --knative=true
             {{- with .Values.knative.ingressClass }}

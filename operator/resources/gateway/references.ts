@@ -1,0 +1,27 @@
+// Finds the Secrets and ConfigMaps that Gateways and BackendTLSPolicies refer to, for the readers of a cluster, which fetch
+// them. compile checks whether the references are allowed.
+
+import type { RawObject } from '../object.ts';
+import { readBackendTlsPolicy, readGateway } from './read-gateway.ts';
+import type { ObjectRef } from './shared.ts';
+
+/** Object keys, without duplicates. */
+export function gatewayReferences(object: RawObject): readonly string[] {
+  const keys = referencesOf(object)
+    .filter(({ group, kind }) => group === '' && (kind === 'Secret' || kind === 'ConfigMap'))
+    .map(({ kind, namespace = object.namespace, name }) => `${kind}/${namespace}/${name}`);
+  return [...new Set(keys)];
+}
+
+function referencesOf({ kind, spec }: RawObject): readonly ObjectRef[] {
+  if (kind === 'BackendTLSPolicy') return readBackendTlsPolicy(spec).value?.validation.caCertificateRefs ?? [];
+  const gateway = kind === 'Gateway' ? readGateway(spec).value : null;
+  if (gateway === null) return [];
+  const { frontend, backend } = gateway.tls ?? {};
+  const clients = frontend === undefined ? [] : [frontend.default, ...frontend.perPort.map(({ tls }) => tls)];
+  return [
+    ...gateway.listeners.flatMap(({ tls }) => tls?.certificateRefs ?? []),
+    ...clients.flatMap(({ validation }) => validation?.caCertificateRefs ?? []),
+    ...(backend?.clientCertificateRef === undefined ? [] : [backend.clientCertificateRef]),
+  ];
+}
