@@ -60,7 +60,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/store',
       ...contract,
     ],
-    packages: ['zod'],
   },
   'operator/status/writing/knative-status.ts': {
     rooms: ['operator/knative/options.ts', 'operator/status', ...contract],
@@ -74,6 +73,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/store',
       'operator/kubernetes',
       'operator/resources',
+      'operator/compile/gateway-facts.ts',
       'operator/compile/result.ts',
       'proxy/process',
       ...contract,

@@ -173,6 +173,14 @@ export const gatewayApiRules: readonly AccessRule[] = [
     feature: 'gatewayAPI',
     why: 'the CA certificates of Gateways and BackendTLSPolicies are missing',
   },
+  {
+    scope: 'cluster',
+    group: 'apiextensions.k8s.io',
+    resources: ['customresourcedefinitions'],
+    verbs: ['get'],
+    feature: 'gatewayAPI',
+    why: 'GatewayClasses do not say whether the version of the CRDs is supported',
+  },
 ];
 
 function readerOf({ group, plural, scope, fetch, optional, feature }: ResourceKind): AccessRule {

@@ -125,7 +125,7 @@ function resolvedRefs({ generation }: ConditionInput, unresolved: readonly Diagn
     : { ...about, status: 'False', reason: conditionReasons.of(first.code), message: told(unresolved) };
 }
 
-function programmed(input: ConditionInput, errors: readonly Diagnostic[]): Condition {
+export function programmed(input: ConditionInput, errors: readonly Diagnostic[]): Condition {
   const { units, acks, generation } = input;
   const about = { type: conditionTypes.programmed, observedGeneration: generation };
   const no = (why: ConditionReason, message: string): Condition => ({
@@ -208,6 +208,14 @@ function told(diagnostics: readonly Diagnostic[]): string {
   if (first === undefined) return 'The proxy gave no reason.';
   const text = first.path === '' ? first.message : `${first.path}: ${first.message}`;
   return more.length === 0 ? text : `${text} (and ${more.length} more)`;
+}
+
+/** The CRDs allow 32,768; nobody reads more than this. */
+const longestMessage = 4_096;
+
+/** A message as it is written to an object. */
+export function shortened(message: string): string {
+  return message.length <= longestMessage ? message : `${message.slice(0, longestMessage - 1)}…`;
 }
 
 function proxies(count: number): string {

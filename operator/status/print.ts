@@ -16,7 +16,7 @@ export function printChanges(
     const location = locationOf(key);
     const where = location === '' ? '' : ` (${location})`;
     return [
-      `${titleOf(key)}${where}: ${functionSummary(status) ?? summary(status.conditions)}`,
+      `${titleOf(key)}${where}: ${functionSummary(status) ?? (summary(status.conditions) || 'accepted')}`,
       ...furtherFindings(status),
     ]
       .map(visible)
@@ -72,7 +72,7 @@ function programmedText(status: Condition['status'], reason: string, told: strin
 
 function titleOf(key: string): string {
   const [kind = '', namespace = '', name = ''] = key.split('/');
-  return `${kind} ${namespace}/${name}`;
+  return kind === 'GatewayClass' ? `${kind} ${name}` : `${kind} ${namespace}/${name}`;
 }
 
 /** Returns the text on one line and without terminal control characters. */

@@ -12,12 +12,16 @@ import { type AckState, noAcks } from './acks.ts';
 import { BackendIndex } from './backend-index.ts';
 import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
+import type { GatewayApiStatus } from './gateway/describe.ts';
+import { FactsIndex } from './gateway/facts-index.ts';
 import { UnitIndex } from './unit-index.ts';
 
 export interface Described {
   readonly conditions: readonly Condition[];
   /** The rest of `status`, for kinds that have more than conditions. Null = not known yet, so nothing is written. */
   readonly fields?: Readonly<Record<string, unknown>> | null;
+  /** For objects of the Gateway API that are ours. `conditions` is then a summary. */
+  readonly gatewayApi?: GatewayApiStatus;
 }
 
 export interface ObjectStatus extends Described {
@@ -80,6 +84,7 @@ export function createStatusTable(
   const expiry = new ExpiryWatch(now);
   const entries = new Map<string, Entry>();
   const units = new UnitIndex();
+  const facts = new FactsIndex();
   const statuses = new Map<string, ObjectStatus>();
   let acks: AckState = noAcks;
 
@@ -116,8 +121,14 @@ export function createStatusTable(
   };
 
   const takeAcked = (acked: Iterable<string> | 'all', dirty: Set<string>): void => {
-    if (acked === 'all') for (const key of entries.keys()) dirty.add(key);
-    else for (const unit of acked) for (const key of units.objectsOf(unit)) dirty.add(key);
+    if (acked === 'all') {
+      for (const key of entries.keys()) dirty.add(key);
+      return;
+    }
+    for (const unit of acked) {
+      for (const key of units.objectsOf(unit)) dirty.add(key);
+      for (const key of facts.gatewaysOn(unit)) dirty.add(key);
+    }
   };
 
   return {
@@ -141,6 +152,7 @@ export function createStatusTable(
       acks = newAcks ?? acks;
       takeObjects(objects, dirty);
       if (delta !== undefined) takeDelta(delta, dirty);
+      facts.take(objects, delta, dirty);
       takeAcked(acked, dirty);
       if (clock) expiry.look(dirty);
       const changed = new Map<string, ObjectStatus | null>();
@@ -158,7 +170,10 @@ export function createStatusTable(
         // A non-leader knows less about the fleet than the leader recorded in the object.
         const previous = [...(before?.conditions ?? []), ...stored(key)];
         const input = { generation, diagnostics, units: units.unitsOf(key), acks, previous };
-        const own = object.kind === special?.kind ? special.describe(key, { ...input, previous: stored(key) }) : null;
+        const own =
+          object.kind === special?.kind
+            ? special.describe(key, { ...input, previous: stored(key) })
+            : facts.describe(key, input);
         const status: ObjectStatus = { object, diagnostics, ...(own ?? { conditions: conditionsOf(input) }) };
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);
@@ -170,7 +185,12 @@ export function createStatusTable(
 }
 
 function sameStatus(a: ObjectStatus, b: ObjectStatus): boolean {
-  return a.diagnostics === b.diagnostics && sameConditions(a.conditions, b.conditions) && sameValue(a.fields, b.fields);
+  return (
+    a.diagnostics === b.diagnostics &&
+    sameConditions(a.conditions, b.conditions) &&
+    sameValue(a.fields, b.fields) &&
+    sameValue(a.gatewayApi, b.gatewayApi)
+  );
 }
 
 function sameConditions(a: readonly Condition[], b: readonly Condition[]): boolean {

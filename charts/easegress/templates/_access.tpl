@@ -208,6 +208,12 @@
   resources: [gatewayclasses/status]
   verbs: [patch]
 {{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, GatewayClasses do not say whether the version of the CRDs is supported.
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  verbs: [get]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.functions" -}}

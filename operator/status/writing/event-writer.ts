@@ -182,6 +182,7 @@ const noRejection: ReadonlySet<Condition['reason']> = new Set([
   conditionReasons.noProxy,
   conditionReasons.unused,
   conditionReasons.refused,
+  conditionReasons.pending,
 ]);
 
 function isRejection({ status, reason }: Condition): boolean {

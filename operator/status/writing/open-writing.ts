@@ -6,20 +6,26 @@ import type { KnativeGateway } from '#operator/knative/options.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
+import { ingressController } from '#operator/resources/ingress-class.ts';
 import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Condition } from '#operator/status/conditions.ts';
+import { programmedHolder } from '#operator/status/gateway/body.ts';
+import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
 import type { StatusTable } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { addressSource, type AddressSource, type PublishSettings } from './address-source.ts';
-import { presentConditions } from './status-body.ts';
+import type { GatewayAddresses } from './gateway-status.ts';
+import { presentConditions, readConditions } from './status-body.ts';
 import { StatusWriter, type ObservedObjects } from './status-writer.ts';
 
 export interface WritingSettings extends PublishSettings {
   readonly className: string;
   readonly podName: string;
   readonly nginxPublish?: boolean;
+  /** Also the `controllerName` of our GatewayClasses. */
+  readonly ingressController?: string;
 }
 
 export interface WritingKit {
@@ -29,6 +35,8 @@ export interface WritingKit {
   readonly nginx?: NginxOptions;
   /** Absent or null if no Knative Ingress is served. */
   readonly knative?: KnativeGateway | null;
+  /** Absent if no Gateway gets a Service of its own. */
+  readonly gatewayAddresses?: GatewayAddresses | undefined;
   /** Whether every replica has reported what its proxies run. Call StatusWriter.refresh() when it turns true. */
   readonly fleetKnown?: () => boolean;
   readonly clock: Clock;
@@ -52,13 +60,16 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
   const random = (): number => Math.random();
   const addresses = addressSource(settings, { ...kit, random });
   const { className, podName } = settings;
+  const controllerName = settings.ingressController ?? ingressController;
   const wallClock = (): number => client.serverClock.now();
   return {
     wallClock,
     addresses,
     stored(key) {
       const kind = key.slice(0, key.indexOf('/'));
-      return presentConditions(kind, className, source.observed(key)?.status ?? {});
+      const status = source.observed(key)?.status ?? {};
+      if (gatewayApiKinds.has(kind)) return readConditions(programmedHolder(status, controllerName));
+      return presentConditions(kind, className, status);
     },
     start: (statuses, store) =>
       new StatusWriter({
@@ -68,6 +79,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
         addresses,
         leavesStatus: (object) => settings.nginxPublish !== true && hasNginxClass(object, kit.nginx),
         className,
+        gatewayApi: { controllerName, ownAddresses: kit.gatewayAddresses },
         instance: podName === '' ? 'easegress-operator' : podName,
         clock,
         wallClock,

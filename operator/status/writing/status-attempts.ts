@@ -19,8 +19,10 @@ import { resourceKindsByName } from '#operator/resources/index.ts';
 import { knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
+import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
 import type { ObjectStatus, StatusTable } from '#operator/status/status.ts';
 import type { PublishedAddress } from './addresses.ts';
+import { type GatewayApiOptions, gatewayApiWrite } from './gateway-status.ts';
 import { knativeStatus } from './knative-status.ts';
 import {
   aboutProxies,
@@ -45,6 +47,8 @@ export interface AttemptOptions {
   readonly className: string;
   /** Absent or null if no Knative Ingress is served. */
   readonly knative?: KnativeGateway | null;
+  /** Absent if the Gateway API is not served. */
+  readonly gatewayApi?: GatewayApiOptions | undefined;
   /** Whether every replica has reported what its proxies run. Used in the first ten seconds of a term. */
   readonly fleetKnown: () => boolean;
   readonly clock: Clock;
@@ -101,6 +105,8 @@ export class StatusAttempts {
   private since: number;
   /** CRDs of an older bundle have conditions by class only, and refuse others. */
   private summed = true;
+  /** The GatewayClass of an older bundle has no `supportedFeatures`. */
+  private listsFeatures = true;
 
   constructor(options: AttemptOptions) {
     this.options = options;
@@ -112,6 +118,7 @@ export class StatusAttempts {
   begin(): void {
     this.tracks.clear();
     this.awaiting.clear();
+    this.listsFeatures = true;
     this.since = this.options.clock.now();
   }
 
@@ -157,8 +164,27 @@ export class StatusAttempts {
   private attemptOurs(looked: Looked): Attempt {
     const { kind } = looked.object;
     const { knative = null } = this.options;
+    if (gatewayApiKinds.has(kind)) return this.attemptGatewayApi(looked);
     if (kind === 'KnativeIngress' && knative !== null) return this.attemptKnative(looked, knative);
     return kind === 'Ingress' ? this.attemptAddresses(looked) : this.attemptConditions(looked);
+  }
+
+  /** Also takes back what we wrote to an object that is no longer ours. */
+  private attemptGatewayApi(looked: Looked): Attempt {
+    const { gatewayApi, addresses, clock, wallClock } = this.options;
+    const { status, present, track } = looked;
+    if (gatewayApi === undefined) return nothing;
+    const write = gatewayApiWrite(
+      status,
+      { status: present.status, owned: present.managers.includes(this.manager) },
+      { ...gatewayApi, sharedAddresses: addresses(), listsFeatures: this.listsFeatures, now: wallClock() },
+    );
+    if (write === null) return this.settled(track);
+    const { body, doubt } = write;
+    const left = status.gatewayApi?.kind === 'class' ? 0 : this.termPatience(doubt === 'missing');
+    if (left > 0) return later(left);
+    const wait = doubt === 'pending' ? (track.pendingSince ??= clock.now()) + writerTimes.pending - clock.now() : 0;
+    return wait > 0 ? later(wait) : this.apply(looked, body, write.id);
   }
 
   private attemptKnative(looked: Looked, gateway: KnativeGateway): Attempt {
@@ -293,6 +319,8 @@ export class StatusAttempts {
         if (error instanceof ApiError && error.message.includes('.status.conditions: field not declared')) {
           this.summed = false;
         }
+        if (error instanceof ApiError && error.message.includes('.status.supportedFeatures'))
+          this.listsFeatures = false;
         throw error;
       }
     };
@@ -303,13 +331,14 @@ export class StatusAttempts {
     const kind = resourceKindsByName.get(object.kind);
     if (kind === undefined) return;
     const { namespace, name } = object;
+    const version = present.servedVersion ?? kind.version;
     const answer = await this.options.client.request({
       method: 'PATCH',
-      path: `${objectPath(kind, namespace, name)}/status`,
+      path: `${objectPath({ ...kind, version }, namespace, name)}/status`,
       query: { fieldManager: this.manager, force: 'true' },
       contentType: 'application/apply-patch+yaml',
       body: {
-        apiVersion: `${kind.group}/${kind.version}`,
+        apiVersion: `${kind.group}/${version}`,
         kind: kind.apiKind ?? kind.kind,
         metadata: { name, namespace, uid: present.uid, resourceVersion: present.version },
         ...(status === null ? {} : { status }),

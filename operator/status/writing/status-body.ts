@@ -12,7 +12,7 @@
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
-import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
+import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
 import type { PublishedAddress } from './addresses.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
@@ -22,9 +22,6 @@ interface WrittenCondition extends Condition {
   /** RFC 3339, seconds. */
   readonly lastTransitionTime: string;
 }
-
-/** The CRDs allow 32,768; nobody reads more than this. */
-const longestMessage = 4_096;
 
 const typeNames: ReadonlySet<string> = new Set(Object.values(conditionTypes));
 const statuses: ReadonlySet<unknown> = new Set(['True', 'False', 'Unknown']);
@@ -106,7 +103,7 @@ export function presentConditions(kind: string, className: string, status: Mappi
   return readConditions(entry);
 }
 
-function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
+export function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
   return listOf(entry?.['conditions']).flatMap((each) => {
     const { type, status: value, observedGeneration } = each;
     if (typeof type !== 'string' || !typeNames.has(type) || !statuses.has(value)) return [];
@@ -150,10 +147,6 @@ export function sameCondition(a: Condition, b: Condition): boolean {
     a.message === b.message &&
     a.observedGeneration === b.observedGeneration
   );
-}
-
-function shortened(message: string): string {
-  return message.length <= longestMessage ? message : `${message.slice(0, longestMessage - 1)}…`;
 }
 
 function listOf(value: unknown): readonly Mapping[] {

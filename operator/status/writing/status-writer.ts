@@ -15,7 +15,9 @@ import type { RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus, StatusChange, StatusTable } from '#operator/status/status.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { AddressSource } from './address-source.ts';
+import { BundleWatch } from './bundle-watch.ts';
 import { EventWriter } from './event-writer.ts';
+import type { GatewayApiOptions } from './gateway-status.ts';
 import { Refusals } from './refusals.ts';
 import { StatusAttempts } from './status-attempts.ts';
 import { WriteQueue, type WriteCounts } from './write-queue.ts';
@@ -33,6 +35,8 @@ export interface StatusWriterOptions {
   readonly className: string;
   /** Absent or null if no Knative Ingress is served. */
   readonly knative?: KnativeGateway | null;
+  /** Absent if the Gateway API is not served. */
+  readonly gatewayApi?: Omit<GatewayApiOptions, 'bundle'> | undefined;
   /** The reporting instance named in Events. */
   readonly instance: string;
   /** Whether every replica has reported what its proxies run; refresh() is called then. Default: true. */
@@ -58,6 +62,7 @@ export class StatusWriter implements Disposable {
   readonly events: EventWriter;
   private readonly options: StatusWriterOptions;
   private readonly attempts: StatusAttempts;
+  private readonly bundle: BundleWatch;
   private readonly queue: WriteQueue;
   private readonly stops: readonly (() => void)[];
 
@@ -73,8 +78,11 @@ export class StatusWriter implements Disposable {
       onBack = () => () => undefined,
       away = () => false,
     } = options;
+    const { gatewayApi } = options;
+    this.bundle = new BundleWatch({ client: options.client, clock, changed: () => this.refreshClasses() });
     this.attempts = new StatusAttempts({
       ...options,
+      gatewayApi: gatewayApi && { ...gatewayApi, bundle: this.bundle },
       observed: (key) => source.observed(key),
       addresses: () => addresses.addresses,
       fleetKnown: options.fleetKnown ?? (() => true),
@@ -101,6 +109,8 @@ export class StatusWriter implements Disposable {
       source.onObserved((key) => this.seen(key)),
       addresses.onChange(() => this.refresh()),
       onBack(() => this.queue.resume()),
+      gatewayApi?.ownAddresses?.onChange((key) => this.recheck(key)) ?? (() => undefined),
+      () => this.bundle.stop(),
     ];
   }
 
@@ -141,14 +151,24 @@ export class StatusWriter implements Disposable {
   }
 
   private look(key: string, status: ObjectStatus): void {
+    if (status.gatewayApi?.kind === 'class') this.bundle.start();
     this.events.look(key, status);
     this.queue.mark(key);
+  }
+
+  private refreshClasses(): void {
+    for (const [key, { gatewayApi }] of this.options.statuses.all) if (gatewayApi?.kind === 'class') this.recheck(key);
+  }
+
+  private recheck(key: string): void {
+    if (this.options.leadership.leading && this.options.statuses.all.has(key)) this.queue.mark(key);
   }
 
   private led(leading: boolean): void {
     this.queue.clear();
     this.events.begin();
     this.attempts.begin();
+    this.bundle.stop();
     if (leading) this.refresh();
     this.queue.pump();
   }
@@ -156,7 +176,7 @@ export class StatusWriter implements Disposable {
   private seen(key: string): void {
     this.attempts.seen(key);
     this.queue.retry(key);
-    if (this.options.leadership.leading && this.options.statuses.all.has(key)) this.queue.mark(key);
+    this.recheck(key);
   }
 
   private drop(key: string): void {

@@ -1,0 +1,154 @@
+// Builds the `status` of an object of the Gateway API and compares it with the stored one. Pure; the time is passed in.
+//
+//   GatewayClass           {conditions, supportedFeatures}
+//   Gateway                {conditions, addresses, listeners: [{name, supportedKinds, attachedRoutes, conditions}]}
+//   HTTPRoute, GRPCRoute   {parents: [{parentRef, controllerName, conditions}]}
+//   BackendTLSPolicy       {ancestors: [{ancestorRef, controllerName, conditions}]}
+//
+// The API server merges `conditions` by type and `listeners` by name, so only ours are sent. It replaces `parents` and
+// `ancestors` as a whole, so the entries of other controllers are sent back unchanged.
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
+import type { EntryStatus, GatewayDetails } from './describe.ts';
+import { gatewayGroup, listOf, type Mapping } from './values.ts';
+
+export interface Stored {
+  readonly present: Mapping;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+}
+
+export interface GatewayAddress {
+  readonly type: 'IPAddress' | 'Hostname';
+  readonly value: string;
+}
+
+/** `status` to apply, or null when it is there. `features` is null if the CRD has no such field. */
+export function classBody(
+  conditions: readonly Condition[],
+  features: readonly string[] | null,
+  { present, now }: Stored,
+): Mapping | null {
+  const written = timed(conditions, present, now);
+  if (features === null) return hasConditions(present, written) ? null : { conditions: written };
+  const supportedFeatures = features.map((name) => ({ name }));
+  const same = hasConditions(present, written) && sameValue(present['supportedFeatures'], supportedFeatures);
+  return same ? null : { conditions: written, supportedFeatures };
+}
+
+/** The CRD's limit. */
+const mostAddresses = 16;
+
+export function gatewayBody(
+  gateway: GatewayDetails & { readonly conditions: readonly Condition[]; readonly addresses: readonly object[] },
+  { present, now }: Stored,
+): Mapping | null {
+  const conditions = timed([...gateway.conditions.map(inTermsOfGateways), ...gateway.notices], present, now);
+  const addresses = gateway.addresses.slice(0, mostAddresses);
+  const before = new Map(listOf(present['listeners']).map((listener) => [listener['name'], listener]));
+  const listeners = gateway.listeners.map((listener) => ({
+    name: listener.name,
+    supportedKinds: listener.supportedKinds.map((kind) => ({ group: gatewayGroup, kind })),
+    attachedRoutes: listener.attachedRoutes,
+    conditions: timed(listener.conditions.map(inTermsOfGateways), before.get(listener.name) ?? {}, now),
+  }));
+  // A listener that is gone needs no check: its removal changed the generation of every condition.
+  const same =
+    hasConditions(present, conditions) &&
+    sameValue(listOf(present['addresses']), addresses) &&
+    listeners.every((listener) => {
+      const stored = before.get(listener.name) ?? {};
+      return (
+        stored['attachedRoutes'] === listener.attachedRoutes &&
+        sameValue(listOf(stored['supportedKinds']), listener.supportedKinds) &&
+        hasConditions(stored, listener.conditions)
+      );
+    });
+  return same ? null : { conditions, addresses, listeners };
+}
+
+const ownReasons: ReadonlySet<string> = new Set([
+  'Programmed',
+  'Pending',
+  'NoResources',
+  'AddressNotAssigned',
+  'AddressNotUsable',
+]);
+
+/** The specification has fewer reasons for Programmed than we have. The message keeps the detail. */
+function inTermsOfGateways(condition: Condition): Condition {
+  if (condition.type !== conditionTypes.programmed || ownReasons.has(condition.reason)) return condition;
+  const reason = condition.reason === conditionReasons.noProxy ? 'Pending' : 'Invalid';
+  return { ...condition, reason: conditionReasons.named(reason) };
+}
+
+/** The field of an entry's reference, and the CRD's limit for the list. */
+const lists = { parents: { ref: 'parentRef', most: 32 }, ancestors: { ref: 'ancestorRef', most: 16 } } as const;
+
+export function entriesBody(
+  list: keyof typeof lists,
+  entries: readonly EntryStatus[],
+  { present, now, controllerName }: Stored & { readonly controllerName: string },
+): Mapping | null {
+  const { ref: field, most } = lists[list];
+  const all = listOf(present[list]);
+  const foreign = all.filter((entry) => entry['controllerName'] !== controllerName);
+  const before = all.filter((entry) => entry['controllerName'] === controllerName);
+  const ours = entries.slice(0, Math.max(0, most - foreign.length)).map(({ ref, conditions }) => {
+    const stored = before.find((entry) => sameValue(entry[field], ref)) ?? {};
+    // Other controllers, such as those of policies, may add conditions to our entry.
+    const added = listOf(stored['conditions']).filter(({ type }) => !ourTypes.has(type));
+    const merged = [...timed(conditions, stored, now), ...added].slice(0, mostConditions);
+    return { [field]: ref, controllerName, conditions: merged };
+  });
+  const same =
+    before.length === ours.length &&
+    ours.every((entry) =>
+      before.some((stored) => sameValue(stored[field], entry[field]) && hasConditions(stored, entry.conditions)),
+    );
+  return same ? null : { [list]: [...foreign, ...ours] };
+}
+
+const mostConditions = 8;
+
+/** The condition types that we write. One that is stored but no longer wanted must be removed. */
+const ourTypes: ReadonlySet<unknown> = new Set([
+  'Accepted',
+  'ResolvedRefs',
+  'Programmed',
+  'Conflicted',
+  'OverlappingTLSConfig',
+  'PartiallyInvalid',
+  'InsecureFrontendValidationMode',
+  'SupportedVersion',
+]);
+
+/** `holder` is a status, a listener or an entry. */
+function hasConditions(holder: Mapping, wanted: readonly Mapping[]): boolean {
+  const stored = listOf(holder['conditions']);
+  return (
+    wanted.every((condition) => stored.some((each) => sameValue(each, condition))) &&
+    stored.every(({ type }) => !ourTypes.has(type) || wanted.some((condition) => condition['type'] === type))
+  );
+}
+
+/** A condition keeps its time for as long as it keeps its status. */
+function timed(conditions: readonly Condition[], holder: Mapping, now: number): readonly Mapping[] {
+  const stored = listOf(holder['conditions']);
+  const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
+  return conditions.map((condition) => {
+    const former = stored.find(({ type, status }) => type === condition.type && status === condition.status);
+    const lastTransitionTime = former?.['lastTransitionTime'] ?? time;
+    return { ...condition, message: shortened(condition.message), lastTransitionTime };
+  });
+}
+
+/** The part of a stored status that has our Programmed condition. */
+export function programmedHolder(status: Mapping, controllerName: string): Mapping {
+  const isProgrammed = ({ type }: Mapping): boolean => type === conditionTypes.programmed;
+  const entry = listOf(status['parents']).find(
+    (each) => each['controllerName'] === controllerName && listOf(each['conditions']).some(isProgrammed),
+  );
+  return entry ?? status;
+}

@@ -1,0 +1,204 @@
+// Turns the facts about an object of the Gateway API into its conditions. Pure. Each object also gets a summary in the
+// form of our own kinds, which the terminal, `top` and the console show.
+
+import type {
+  ClassFacts,
+  Fault,
+  GatewayFacts,
+  ListenerFacts,
+  PolicyFacts,
+  RouteFacts,
+} from '#operator/compile/gateway-facts.ts';
+import {
+  type Condition,
+  type ConditionInput,
+  conditionReasons,
+  conditionTypes,
+  programmed,
+} from '#operator/status/conditions.ts';
+import type { WantedUnits } from '#operator/status/unit-index.ts';
+
+type Mapping = Readonly<Record<string, unknown>>;
+
+export type GatewayApiStatus =
+  | { readonly kind: 'class'; readonly ownAddresses: boolean }
+  | GatewayDetails
+  /** The entries of a route or a policy, in a list that other controllers write to as well. */
+  | { readonly kind: 'parents' | 'ancestors'; readonly entries: readonly EntryStatus[] };
+
+export interface GatewayDetails {
+  readonly kind: 'gateway';
+  readonly ownAddresses: boolean;
+  /** Conditions besides those of the summary. */
+  readonly notices: readonly Condition[];
+  readonly listeners: readonly ListenerStatus[];
+}
+
+export interface ListenerStatus extends Pick<ListenerFacts, 'name' | 'supportedKinds' | 'attachedRoutes'> {
+  readonly conditions: readonly Condition[];
+}
+
+export interface EntryStatus {
+  readonly ref: Mapping;
+  readonly conditions: readonly Condition[];
+}
+
+export interface Description {
+  readonly conditions: readonly Condition[];
+  readonly gatewayApi: GatewayApiStatus;
+}
+
+export function describeClass({ refused, ownAddresses }: ClassFacts, generation: number): Description {
+  return { conditions: [unless(refused, 'Accepted', generation)], gatewayApi: { kind: 'class', ownAddresses } };
+}
+
+export function describeGateway(facts: GatewayFacts, input: ConditionInput): Description {
+  const { generation } = input;
+  const listeners = facts.listeners.map((listener) => describeListener(listener, facts, input));
+  const accepted = gatewayAccepted(facts, generation);
+  const unresolved = facts.unresolved ?? aboutListeners(facts, 'ListenersNotResolved', (each) => each.unresolved);
+  const notices =
+    facts.insecureFrontend === true ? [condition('InsecureFrontendValidationMode', 'True', insecure, generation)] : [];
+  return {
+    conditions: [accepted, unless(unresolved, 'ResolvedRefs', generation), gatewayProgrammed(facts, listeners, input)],
+    gatewayApi: { kind: 'gateway', ownAddresses: facts.ownAddresses, notices, listeners },
+  };
+}
+
+const insecure = {
+  reason: 'ConfigurationChanged',
+  message: 'The mode AllowInsecureFallback accepts clients without a valid certificate.',
+};
+
+function describeListener(listener: ListenerFacts, gateway: GatewayFacts, input: ConditionInput): ListenerStatus {
+  const { name, supportedKinds, attachedRoutes, conflict, overlap, unresolved } = listener;
+  const { generation } = input;
+  const conditions = [
+    unless(refusalOf(listener), 'Accepted', generation),
+    unless(unresolved, 'ResolvedRefs', generation),
+    listenerProgrammed(listener, gateway, input),
+    conflict === undefined
+      ? condition('Conflicted', 'False', { reason: 'NoConflicts', message: '' }, generation)
+      : condition('Conflicted', 'True', conflict, generation),
+    ...(overlap === undefined ? [] : [condition('OverlappingTLSConfig', 'True', overlap, generation)]),
+  ];
+  return { name, supportedKinds, attachedRoutes, conditions };
+}
+
+function refusalOf({ refused, conflict }: ListenerFacts): Fault<string> | undefined {
+  return refused ?? conflict;
+}
+
+function listenerProgrammed(listener: ListenerFacts, gateway: GatewayFacts, input: ConditionInput): Condition {
+  const { unit } = listener;
+  const fault = gateway.refused ?? refusalOf(listener) ?? (unit === null ? listener.unresolved : undefined);
+  if (fault !== undefined) return notServed(fault.message, input.generation);
+  if (unit !== null) return running(new Map([[unit, input.units.get(unit) ?? null]]), input);
+  const { message = 'The listener has no port on the proxies yet.' } = gateway.unserved ?? {};
+  return unless({ reason: 'Pending', message }, 'Programmed', input.generation);
+}
+
+function gatewayAccepted(facts: GatewayFacts, generation: number): Condition {
+  const invalid = aboutListeners(facts, 'ListenersNotValid', refusalOf);
+  if (facts.refused !== undefined || invalid === undefined) return unless(facts.refused, 'Accepted', generation);
+  const someValid = facts.listeners.some((listener) => refusalOf(listener) === undefined);
+  return condition('Accepted', someValid ? 'True' : 'False', invalid, generation);
+}
+
+/** The first fault among the listeners, as a fault of the Gateway. */
+function aboutListeners(
+  { listeners }: GatewayFacts,
+  reason: string,
+  faultOf: (listener: ListenerFacts) => Fault<string> | undefined,
+): Fault<string> | undefined {
+  const [first, ...more] = listeners.filter((listener) => faultOf(listener) !== undefined);
+  if (first === undefined) return undefined;
+  const others = more.length === 0 ? '' : ` (also: ${more.map(({ name }) => name).join(', ')})`;
+  return { reason, message: `Listener ${first.name}: ${faultOf(first)?.message}${others}` };
+}
+
+/** One listener that runs is enough: the others have conditions of their own. */
+function gatewayProgrammed(
+  facts: GatewayFacts,
+  listeners: readonly ListenerStatus[],
+  input: ConditionInput,
+): Condition {
+  if (facts.refused !== undefined) return notServed(facts.refused.message, input.generation);
+  const all = listeners.flatMap(({ conditions }) =>
+    conditions.filter(({ type }) => type === conditionTypes.programmed),
+  );
+  const valid = all.filter(({ reason }) => reason !== conditionReasons.refused);
+  const [first] = valid;
+  if (first === undefined) return notServed('None of the listeners can be served.', input.generation);
+  if (facts.unserved !== undefined) return unless(facts.unserved, 'Programmed', input.generation);
+  // The Gateway's own units include its certificates.
+  const pending = [...valid, running(input.units, input)].find(({ status }) => status === 'Unknown');
+  return pending ?? valid.find(({ status }) => status === 'True') ?? first;
+}
+
+function running(units: WantedUnits, input: ConditionInput): Condition {
+  const found = programmed({ ...input, units, diagnostics: [] }, []);
+  if (found.reason !== conditionReasons.unused) return found;
+  return { ...found, reason: conditionReasons.noProxy, message: 'No proxy of this Gateway is connected.' };
+}
+
+/** `parentRefs` is the list in the route's spec. */
+export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[], input: ConditionInput): Description {
+  const { generation } = input;
+  const resolved = unless(facts.unresolved, 'ResolvedRefs', generation);
+  const served = [unless(undefined, 'Accepted', generation), resolved, routeProgrammed(input)];
+  const partly = facts.dropped === undefined ? [] : [partiallyInvalid(facts.dropped, generation)];
+  const entries = facts.parents.flatMap(({ index, refused = facts.refused }): EntryStatus[] => {
+    const ref = parentRefs[index];
+    if (ref === undefined) return [];
+    const conditions =
+      refused === undefined ? [...served, ...partly] : [unless(refused, 'Accepted', generation), resolved];
+    return [{ ref, conditions }];
+  });
+  const refusal = facts.parents.find(({ refused }) => refused !== undefined)?.refused ?? facts.refused;
+  const attached = facts.refused === undefined && facts.parents.some(({ refused }) => refused === undefined);
+  const runs = attached ? served.slice(2) : [notServed('No Gateway accepts the route.', generation)];
+  return {
+    conditions: [unless(refusal, 'Accepted', generation), resolved, ...runs],
+    gatewayApi: { kind: 'parents', entries },
+  };
+}
+
+function routeProgrammed(input: ConditionInput): Condition {
+  const errors = input.diagnostics.filter(({ severity }) => severity === 'error');
+  const found = programmed(input, errors);
+  if (found.reason !== conditionReasons.unused) return found;
+  return input.units.size === 0
+    ? { ...found, message: 'None of the listeners that the route is attached to serves it.' }
+    : { ...found, reason: conditionReasons.noProxy, message: "No proxy of the route's Gateways is connected." };
+}
+
+function partiallyInvalid({ reason, message }: Fault<string>, generation: number): Condition {
+  const prefixed = message.startsWith('Dropped Rule') ? message : `Dropped Rule: ${message}`;
+  return condition('PartiallyInvalid', 'True', { reason, message: prefixed }, generation);
+}
+
+export function describePolicy(facts: PolicyFacts, ancestors: readonly Mapping[], generation: number): Description {
+  const conditions = [
+    unless(facts.refused, 'Accepted', generation),
+    unless(facts.unresolved, 'ResolvedRefs', generation),
+  ];
+  return { conditions, gatewayApi: { kind: 'ancestors', entries: ancestors.map((ref) => ({ ref, conditions })) } };
+}
+
+function notServed(message: string, generation: number): Condition {
+  return unless({ reason: conditionReasons.refused, message }, 'Programmed', generation);
+}
+
+/** A condition that holds unless there is a fault. Its reason is then its type. */
+export function unless(fault: Fault<string> | undefined, type: string, generation: number): Condition {
+  return fault === undefined
+    ? condition(type, 'True', { reason: type, message: '' }, generation)
+    : condition(type, 'False', fault, generation);
+}
+
+function condition(type: string, status: Condition['status'], why: Fault<string>, generation: number): Condition {
+  const reason = conditionReasons.named(why.reason);
+  // The brand only keeps types and reasons apart.
+  return { type: type as Condition['type'], status, reason, message: why.message, observedGeneration: generation };
+}

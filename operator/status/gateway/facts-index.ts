@@ -1,0 +1,79 @@
+// Keeps the facts about the objects of the Gateway API for the status table, and knows whose status a change affects.
+
+import type { GatewayApiFacts } from '#operator/compile/gateway-facts.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { ConditionInput } from '#operator/status/conditions.ts';
+import type { ObjectChange } from '#operator/store/store.ts';
+import { Ancestors } from './ancestors.ts';
+import { describeClass, describeGateway, describePolicy, describeRoute, type Description } from './describe.ts';
+import { gatewayApiKinds, listOf } from './values.ts';
+
+export class FactsIndex {
+  private readonly objects = new Map<string, RawObject>();
+  private readonly facts = new Map<string, GatewayApiFacts>();
+  /** Listener unit → keys of Gateways. A port that several objects share does not name them as origins. */
+  private readonly gateways = new Map<string, Set<string>>();
+  private readonly ancestors = new Ancestors();
+
+  /** Adds to `dirty` the objects whose status may have changed. */
+  take(objects: readonly ObjectChange[], delta: CompileDelta | undefined, dirty: Set<string>): void {
+    const changed = new Set<string>();
+    for (const change of objects) {
+      if (change.type === 'delete') {
+        if (this.objects.delete(change.key)) changed.add(change.key);
+      } else if (gatewayApiKinds.has(change.object.kind)) {
+        this.objects.set(keyOf(change.object), change.object);
+        changed.add(keyOf(change.object));
+      }
+    }
+    for (const [key, facts] of delta?.facts ?? []) {
+      this.setFacts(key, facts);
+      changed.add(key);
+    }
+    for (const key of changed) {
+      const object = this.objects.get(key);
+      const facts = this.facts.get(key);
+      this.ancestors.setPolicy(key, facts?.kind === 'policy' ? object : undefined);
+      const route = object !== undefined && facts?.kind === 'route' ? { object, facts } : undefined;
+      this.ancestors.setRoute(key, route, dirty);
+      dirty.add(key);
+    }
+  }
+
+  /** The Gateways with a listener that the unit serves. */
+  gatewaysOn(unit: string): Iterable<string> {
+    return this.gateways.get(unit) ?? [];
+  }
+
+  /** Null if the object is of another kind or not ours. */
+  describe(key: string, input: ConditionInput): Description | null {
+    const facts = this.facts.get(key);
+    if (facts === undefined) return null;
+    switch (facts.kind) {
+      case 'class':
+        return describeClass(facts, input.generation);
+      case 'gateway':
+        return describeGateway(facts, input);
+      case 'route':
+        return describeRoute(facts, listOf(this.objects.get(key)?.spec['parentRefs']), input);
+      case 'policy':
+        return describePolicy(facts, this.ancestors.of(key), input.generation);
+    }
+  }
+
+  private setFacts(key: string, facts: GatewayApiFacts | null): void {
+    for (const unit of unitsOf(this.facts.get(key))) {
+      const gateways = this.gateways.get(unit);
+      gateways?.delete(key);
+      if (gateways?.size === 0) this.gateways.delete(unit);
+    }
+    if (facts === null) this.facts.delete(key);
+    else this.facts.set(key, facts);
+    for (const unit of unitsOf(facts)) this.gateways.set(unit, (this.gateways.get(unit) ?? new Set()).add(key));
+  }
+}
+
+function unitsOf(facts: GatewayApiFacts | null | undefined): readonly string[] {
+  return facts?.kind === 'gateway' ? facts.listeners.flatMap(({ unit }) => unit ?? []) : [];
+}

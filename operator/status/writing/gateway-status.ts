@@ -1,0 +1,127 @@
+// Decides what the status of an object of the Gateway API should be, and how long that may be transient.
+// status-attempts.ts does the waiting and the writing.
+
+import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
+import type { Fault } from '#operator/compile/gateway-facts.ts';
+import type { Observed } from '#operator/kubernetes/read-object.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { type Condition, conditionTypes } from '#operator/status/conditions.ts';
+import {
+  classBody,
+  entriesBody,
+  type GatewayAddress,
+  gatewayBody,
+  type Stored,
+} from '#operator/status/gateway/body.ts';
+import { type GatewayDetails, unless } from '#operator/status/gateway/describe.ts';
+import { supportedFeatures } from '#operator/status/gateway/features.ts';
+import { listOf, type Mapping } from '#operator/status/gateway/values.ts';
+import type { ObjectStatus } from '#operator/status/status.ts';
+import type { PublishedAddress } from './addresses.ts';
+import type { BundleWatch } from './bundle-watch.ts';
+import { aboutProxies } from './status-body.ts';
+
+/** The addresses of Gateways that have a Service of their own, by object key. */
+export interface GatewayAddresses {
+  addressesOf(gateway: string): readonly PublishedAddress[];
+  /** Why the Gateway lacks an address that it needs, if more is known than that it has none. */
+  faultOf(gateway: string): Fault<'AddressNotAssigned' | 'AddressNotUsable' | 'NoResources'> | null;
+  onChange(listener: (gateway: string) => void): () => void;
+}
+
+export interface GatewayApiOptions {
+  readonly controllerName: string;
+  readonly ownAddresses?: GatewayAddresses | undefined;
+  readonly bundle?: Pick<BundleWatch, 'verdict'>;
+}
+
+interface GatewayApiKit extends GatewayApiOptions {
+  /** Those that Ingresses get. */
+  readonly sharedAddresses: readonly PublishedAddress[];
+  /** False if the CRD is too old for `supportedFeatures`. */
+  readonly listsFeatures: boolean;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+}
+
+export interface GatewayApiWrite {
+  /** Null gives up the fields that we have written. */
+  readonly body: Mapping | null;
+  /** Equal for equal statuses, whatever the time. */
+  readonly id: string;
+  /**
+   * `pending`: acks or a Service are expected within moments. `missing`: it rests on the absence of proxies, addresses or
+   * objects, which a new leader may not have seen yet.
+   */
+  readonly doubt: 'none' | 'pending' | 'missing';
+}
+
+/** Null if the object has the status already. `owned`: our field manager has written to it. */
+export function gatewayApiWrite(
+  status: ObjectStatus,
+  { status: present, owned }: Pick<Observed, 'status'> & { readonly owned: boolean },
+  kit: GatewayApiKit,
+): GatewayApiWrite | null {
+  const { gatewayApi: details, conditions, object } = status;
+  const stored = { present, now: kit.now };
+  if (details?.kind === 'gateway') return gatewayWrite(status, details, stored, kit);
+  if (details?.kind === 'class') {
+    const generation = conditions[0]?.observedGeneration ?? 0;
+    const verdict = kit.bundle === undefined ? 'unknown' : kit.bundle.verdict;
+    if (verdict === 'reading') return null;
+    const version = verdict === 'unknown' ? [] : [unless(verdict.fault, 'SupportedVersion', generation)];
+    const features = kit.listsFeatures ? supportedFeatures(details.ownAddresses) : null;
+    return writeOf(classBody([...conditions, ...version], features, stored), 'none');
+  }
+  if (object.kind === 'Gateway' || object.kind === 'GatewayClass') {
+    return owned ? { body: null, id: '', doubt: 'missing' } : null;
+  }
+  const list = object.kind === 'BackendTLSPolicy' ? 'ancestors' : 'parents';
+  const entries = details?.entries ?? [];
+  const body = entriesBody(list, entries, { ...stored, controllerName: kit.controllerName });
+  return writeOf(body, entries.length === 0 ? 'missing' : doubtAbout(conditions));
+}
+
+function gatewayWrite(
+  { object, conditions }: ObjectStatus,
+  details: GatewayDetails,
+  stored: Stored,
+  kit: GatewayApiKit,
+): GatewayApiWrite | null {
+  const key = keyOf(object);
+  const before = listOf(stored.present['addresses']);
+  const known = details.ownAddresses ? (kit.ownAddresses?.addressesOf(key) ?? []) : kit.sharedAddresses;
+  const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
+  // As on an Ingress, the shared address stays while it is unknown: without any, external-dns deletes the hosts.
+  const kept = known.length === 0 && !details.ownAddresses ? before : known.map(addressOf);
+  const addresses = refused ? [] : kept;
+  const stated = details.ownAddresses && !refused ? (kit.ownAddresses?.faultOf(key) ?? undefined) : undefined;
+  const fault = stated ?? (details.ownAddresses && known.length === 0 ? noAddress : undefined);
+  const withAddress = conditions.map((condition) => {
+    const replaced =
+      condition.type === conditionTypes.programmed && (condition.status === 'True' || stated !== undefined);
+    return replaced ? unless(fault, 'Programmed', condition.observedGeneration) : condition;
+  });
+  const body = gatewayBody({ ...details, conditions: withAddress, addresses }, stored);
+  if (!refused && addresses.length === 0 && before.length > 0) return writeOf(body, 'missing');
+  const doubt = doubtAbout(withAddress);
+  return writeOf(body, doubt === 'none' && !refused && fault === noAddress ? 'pending' : doubt);
+}
+
+const noAddress = { reason: 'AddressNotAssigned', message: "The Gateway's Service has no address yet." } as const;
+
+function addressOf(address: PublishedAddress): GatewayAddress {
+  return 'ip' in address ? { type: 'IPAddress', value: address.ip } : { type: 'Hostname', value: address.hostname };
+}
+
+function doubtAbout(conditions: readonly Condition[]): GatewayApiWrite['doubt'] {
+  const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
+  if (programmed === undefined || !aboutProxies.has(programmed.reason)) return 'none';
+  return programmed.reason === 'Pending' ? 'pending' : 'missing';
+}
+
+function writeOf(body: Mapping | null, doubt: GatewayApiWrite['doubt']): GatewayApiWrite | null {
+  if (body === null) return null;
+  const timeless = JSON.stringify(body, (name, value: unknown) => (name === 'lastTransitionTime' ? undefined : value));
+  return { body, id: shortDigest(timeless), doubt };
+}
