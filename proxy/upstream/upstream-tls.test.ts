@@ -195,3 +195,34 @@ describe('a policy that cannot be used', () => {
     for (const key of [own.key, good.key]) expect(message).not.toContain(key.split('\n')[1]?.slice(0, 16));
   });
 });
+
+describe('a server that is identified by subject alternative names', () => {
+  const id = 'spiffe://cluster.test/ns/shop/sa/cart';
+  const refused = '502 TlsFailed ERR_TLS_CERT_ALTNAME_INVALID';
+
+  it.each([
+    [['other.test', id], [id], 'secret'],
+    [['Other.test'], [id, 'other.TEST'], 'secret'],
+    [['*.shop.test'], ['cart.shop.test'], 'secret'],
+    [['cart.shop.test'], ['*.shop.test'], 'secret'],
+    [['other.test', `${id},x`], [`${id},x`], 'secret'],
+    [['*.shop.test'], ['a.cart.shop.test', 'shop.test'], refused],
+    [['server.test'], [id], refused],
+    [['other.test', `${id}2`], [id], refused],
+    [['other.test', `spiffe://evil.test/, URI:${id}`], [id], refused],
+  ])('with %j, where %j is expected, answers %s', async (names, subjectAltNames, text) => {
+    const { certificate: cert, key } = issueServer(authority, 'origins', names, validFor(9));
+    await using raw = await secure({ cert, key });
+    using upstreams = new TestUpstreams();
+    const upstream = upstreamFor(upstreams, raw.port, { subjectAltNames });
+    expect([await told(upstream), await told(upstream)]).toEqual([text, text]);
+    expect(raw.requests).toHaveLength(text === refused ? 0 : 2);
+  });
+
+  it('still needs a trusted authority', async () => {
+    await using raw = await secure({ cert: strange.certificate, key: strange.key });
+    using upstreams = new TestUpstreams();
+    const upstream = upstreamFor(upstreams, raw.port, { subjectAltNames: ['server.test'] });
+    expect(await told(upstream)).toBe('502 TlsFailed UNABLE_TO_VERIFY_LEAF_SIGNATURE');
+  });
+});

@@ -199,7 +199,9 @@ function extension(id: string, critical: boolean, value: Buffer): Buffer {
 }
 
 function generalName(text: string): Buffer {
-  return isIP(text) === 0 ? tlv(0x82, Buffer.from(text, 'ascii')) : tlv(0x87, addressBytes(text));
+  if (isIP(text) !== 0) return tlv(0x87, addressBytes(text));
+  // A URI or a DNS name (RFC 5280 4.2.1.6).
+  return tlv(text.includes(':') ? 0x86 : 0x82, Buffer.from(text, 'ascii'));
 }
 
 function addressBytes(address: string): Buffer {
