@@ -121,6 +121,10 @@ spec:
                   type: integer
                   description: How many seconds browsers may cache a preflight response. 0 leaves it to the browser, -1 disables caching.
                   format: int32
+                enforcedBy:
+                  type: string
+                  description: '`gateway`, the default, stops requests that are not allowed. `browser` passes them on without CORS headers, lists all allowed methods and headers in preflight responses, and replaces the CORS headers of servers.'
+                  maxLength: 1024
                 supportCORSRequest:
                   type: boolean
                   description: 'Accepted for compatibility with Easegress 2.0. It has no effect: all cross-origin requests are handled.'
@@ -531,14 +535,6 @@ spec:
                         type: string
                         maxLength: 64
                         description: Timeout until the response starts; it restarts while the request is still being sent. 0 or absent disables it.
-                      retryPolicy:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a `Retry` policy of the pipeline.
-                      timeLimiterPolicy:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a `TimeLimiter` policy of the pipeline.
                       failureCodes:
                         maxItems: 500
                         type: array
@@ -548,14 +544,6 @@ spec:
                           format: int32
                         description: Status codes that count as failures, with result `failureCode`. Empty means 500 and above.
                         x-kubernetes-list-type: atomic
-                      memoryCache:
-                        type: object
-                        description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
-                        x-kubernetes-preserve-unknown-fields: true
-                      compression:
-                        type: object
-                        description: Compresses responses of this pool. It overrides `compression` of the filter.
-                        x-kubernetes-preserve-unknown-fields: true
                       serverMaxBodySize:
                         type: integer
                         description: Maximum response body size in bytes. 0 or absent uses the limit of the filter; a negative value disables the limit.
@@ -567,6 +555,22 @@ spec:
                       setUpstreamHost:
                         type: boolean
                         description: Sends the host of the server URL instead of the client's `Host`.
+                      retryPolicy:
+                        type: string
+                        maxLength: 1024
+                        description: Name of a `Retry` policy of the pipeline.
+                      timeLimiterPolicy:
+                        type: string
+                        maxLength: 1024
+                        description: Name of a `TimeLimiter` policy of the pipeline.
+                      memoryCache:
+                        type: object
+                        description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
+                        x-kubernetes-preserve-unknown-fields: true
+                      compression:
+                        type: object
+                        description: Compresses responses of this pool. It overrides `compression` of the filter.
+                        x-kubernetes-preserve-unknown-fields: true
                       clientMaxMsgSize:
                         type: integer
                         description: Maximum size in bytes of a message from the client. -1 disables the limit.
@@ -587,7 +591,7 @@ spec:
                       insecureSkipVerify:
                         type: boolean
                         description: Lets pages of all websites connect. Certificates are not affected.
-                  description: Exactly one main pool, which has no `filter`, and any number of candidate pools.
+                  description: Depends on the filter kind.
                   x-kubernetes-list-type: atomic
                 borrowTimeout:
                   type: string
@@ -728,6 +732,9 @@ spec:
                     password:
                       description: Password or API secret.
                       x-kubernetes-preserve-unknown-fields: true
+                percent:
+                  type: number
+                  description: Percentage of requests to copy, at random.
                 rules:
                   maxItems: 1000
                   type: array
@@ -1203,6 +1210,10 @@ spec:
                       type: string
                       maxLength: 2048
                       description: Prefix to remove from the path.
+                    replacePrefix:
+                      type: object
+                      description: Replaces the first segments of the path.
+                      x-kubernetes-preserve-unknown-fields: true
                     regexpReplace:
                       type: object
                       description: Replaces every match of a regular expression.
@@ -1211,6 +1222,9 @@ spec:
                   type: integer
                   description: 'New port. Default: the standard port of the scheme if `scheme` or `hostname` is set.'
                   format: int32
+                always:
+                  type: boolean
+                  description: Redirects even if the URL stays the same, and always sends a complete URL.
                 insecureSkipVerify:
                   type: boolean
                   description: Disables the verification of the server certificate.
@@ -1325,6 +1339,36 @@ spec:
                   type: string
                   maxLength: 256
                   description: Depends on the filter kind.
+                finalHeader:
+                  type: object
+                  description: Like `header`, but for the response that the client gets, whichever filter makes it. The filter may then run before there is a response.
+                  x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    del:
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                        description: Header name, case-insensitive.
+                      description: Headers to remove.
+                      x-kubernetes-list-type: atomic
+                    set:
+                      type: object
+                      description: Headers to set. Existing headers of the same name are replaced.
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 8192
+                        description: Header value.
+                    add:
+                      type: object
+                      description: Headers to add. Existing headers of the same name are kept.
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 8192
+                        description: Header value.
                 steps:
                   maxItems: 2048
                   type: array

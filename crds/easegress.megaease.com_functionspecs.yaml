@@ -608,6 +608,21 @@ spec:
                               type: string
                               maxLength: 2048
                               description: Prefix to remove from the path.
+                            replacePrefix:
+                              type: object
+                              properties:
+                                prefix:
+                                  type: string
+                                  maxLength: 2048
+                                  description: 'Prefix to replace. It matches whole segments: `/a` matches `/a/b`, but not `/ab`.'
+                                replace:
+                                  type: string
+                                  maxLength: 2048
+                                  description: New prefix. A slash at its end is ignored.
+                              required:
+                                - prefix
+                              description: Replaces the first segments of the path.
+                              x-kubernetes-preserve-unknown-fields: true
                             regexpReplace:
                               type: object
                               properties:

@@ -6,7 +6,7 @@ import { maxReportBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import { maxRegoBytes, regoTimeoutMs } from '#operator/sources/rego/opa-build.ts';
 import { maxEncoderStreams } from '#proxy/compression/compressed-body.ts';
-import { mirrorLimits } from '#proxy/filters/proxy/mirror.ts';
+import { mirrorLimits } from '#proxy/filters/mirror-call.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/http/limits.ts';
 import { maxUntaken } from '#proxy/http2/connection.ts';

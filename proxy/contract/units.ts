@@ -180,6 +180,8 @@ export const pathContent = z.strictObject({
   rewriteTarget: z.string(),
   /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),
+  /** Pipelines that run first, in order. A request only goes on if it reaches the end of each one without a response. */
+  through: z.array(unitName).optional().meta({ since: 14, protects: true }),
   /** Takes precedence over the pipeline. */
   redirect: redirectContent.optional(),
   /** 0 = the owner's; negative = no limit. */
@@ -236,6 +238,8 @@ const upstreamRetry = z.strictObject({
   anyMethod: z.literal(true).optional(),
   /** Answers that count as failures; empty = 500 and above. */
   codes: z.array(z.number().int()),
+  /** Retries that the budget allows even without other requests. Absent = 10. */
+  reserve: z.number().int().min(1).optional().meta({ since: 14 }),
 });
 
 const pipelineFilter = z.strictObject({
@@ -474,7 +478,7 @@ export function unitReferences(unit: AnyUnit): string[] {
       return [...rules, ...[before, after, tls?.passthrough].flatMap((name) => name ?? []), ...certificates];
     }
     case 'rule':
-      return [...new Set(unit.content.paths.flatMap((path) => (path.pipeline === null ? [] : [path.pipeline])))];
+      return [...new Set(unit.content.paths.flatMap((path) => (path.through ?? []).concat(path.pipeline ?? [])))];
     case 'pipeline':
       return [
         ...new Set(

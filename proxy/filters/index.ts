@@ -15,6 +15,7 @@ import { grpcProxy } from './grpc-proxy/filter.ts';
 import { headerLookup } from './header-lookup/filter.ts';
 import { headerToJson } from './header-to-json/filter.ts';
 import { kafka } from './kafka/filter.ts';
+import { mirror } from './mirror/filter.ts';
 import { mock } from './mock/filter.ts';
 import { oidcAdaptor } from './oidc-adaptor/filter.ts';
 import { opaFilter } from './opa-filter/filter.ts';
@@ -48,6 +49,7 @@ const definitions: readonly FilterDefinition[] = [
   headerLookup,
   headerToJson,
   kafka,
+  mirror,
   mock,
   oidcAdaptor,
   opaFilter,

@@ -19,6 +19,7 @@ import { headerToJsonSchema } from './header-to-json/schema.ts';
 import { kafkaMqttSchema } from './kafka-mqtt/schema.ts';
 import { kafkaSchema } from './kafka/schema.ts';
 import { meshAdaptorSchema } from './mesh-adaptor/schema.ts';
+import { mirrorSchema } from './mirror/schema.ts';
 import { mockSchema } from './mock/schema.ts';
 import { mqttClientAuthSchema } from './mqtt-client-auth/schema.ts';
 import { oidcAdaptorSchema } from './oidc-adaptor/schema.ts';
@@ -71,6 +72,7 @@ const list = [
   kafkaMqttSchema,
   kafkaSchema,
   meshAdaptorSchema,
+  mirrorSchema,
   mockSchema,
   mqttClientAuthSchema,
   oidcAdaptorSchema,

@@ -1,9 +1,9 @@
 // A request while it is served: runs the pipelines, sends the response and reports to the observer. It keeps the pipelines
 // that it has started with until the exchange is done, even if they are replaced meanwhile.
 //
-//   refuse, respondEmpty ───────────────────────────────┐
-//   start ─▶ before ─▶ main ─▶ after ─▶ answer ─────────┼─▶ exchange.onDone ─▶ record
-//              └ client gone, limit crossed ─▶ ctx.abort ┘
+//   refuse, respondEmpty ────────────────────────────────────┐
+//   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
+//              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
 import { requestOver } from '#proxy/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/exchange/error.ts';
@@ -17,6 +17,7 @@ import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/limite
 import { misuse } from '#proxy/pipeline/misuse.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { GrpcDeadline } from './grpc-deadline.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
@@ -27,6 +28,10 @@ import type { ListenerRuntime } from './listener-runtime.ts';
 /** What 0 means, as in Easegress. gRPC calls are unlimited by default, because they may stream messages forever. */
 export const defaultMaxBody = 4 * 1024 * 1024;
 const noLimit = -1;
+
+type Stage = 'before' | 'through' | 'main' | 'after';
+
+const noPipelines: readonly PipelineInstance[] = [];
 
 interface Fallthrough {
   readonly beforePipeline: boolean;
@@ -52,12 +57,17 @@ export class RequestRun {
   private ownerLog: RequestRecord['ownerLog'] = undefined;
   private pathLog: RequestRecord['pathLog'] = undefined;
   private before: PipelineInstance | null = null;
+  private through = noPipelines;
+  /** How many of `through` have started. */
+  private throughIndex = 0;
+  /** The response that existed when the last of them started. */
+  private earlierAnswer: PipelineResponse | null = null;
   private main: PipelineInstance | null = null;
   private pipeline = '';
   private pipelineTitle = '';
   private after: PipelineInstance | null = null;
   private fallthrough: Fallthrough | null = null;
-  private stage: 'before' | 'main' | 'after' = 'before';
+  private stage: Stage = 'before';
   private ctx: Context | null = null;
   private arrival: Arrival | null = null;
   /** Undefined until the route is known. */
@@ -105,6 +115,15 @@ export class RequestRun {
     if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, listener.hosts, this.realIp);
   }
 
+  /** Acquires the pipelines that run before the main one. Call it before usePipelines(). False if one is not built. */
+  passThrough(slots: readonly PipelineSlot<PipelineInstance>[]): boolean {
+    const built = slots.flatMap(({ current }) => current ?? []);
+    if (built.length < slots.length) return false;
+    for (const pipeline of built) pipeline.retain();
+    this.through = built;
+    return true;
+  }
+
   /** Acquires the pipelines. Returns false if one of them is not built, so that the request must be refused. */
   usePipelines(
     main: PipelineInstance,
@@ -122,8 +141,10 @@ export class RequestRun {
     this.fallthrough = fallthrough;
     before?.retain();
     after?.retain();
-    if (main.caches || before?.caches === true || after?.caches === true) {
-      this.arrival = arrivalOf(this.exchange, `${this.owner} ${this.settersKey}`, [before, main, after]);
+    const { through } = this;
+    const cachesEarlier = through !== noPipelines && through.some(({ caches }) => caches);
+    if (main.caches || cachesEarlier || before?.caches === true || after?.caches === true) {
+      this.arrival = arrivalOf(this.exchange, `${this.owner} ${this.settersKey}`, [before, ...through, main, after]);
     }
     return true;
   }
@@ -170,7 +191,7 @@ export class RequestRun {
     this.ctx.maxBodySize = limit;
     this.ctx.arrival = this.arrival;
     this.ctx.trace = this.trace ?? null;
-    if (this.before === null) this.runStage('main', this.main);
+    if (this.before === null) this.runRoute();
     else this.runStage('before', this.before);
   }
 
@@ -188,15 +209,23 @@ export class RequestRun {
     const passed = end === 'passed';
     if (end === 'aborted' || this.stage === 'after') return this.finish();
     if (this.stage === 'before') {
-      if (passed || this.fallthrough?.beforePipeline === true) this.runStage('main', this.main);
+      if (passed || this.fallthrough?.beforePipeline === true) this.runRoute();
       else this.finish();
       return;
     }
+    if (this.stage === 'through' && passed && this.ctx?.answer === this.earlierAnswer) return this.runRoute();
     if (this.after !== null && (passed || this.fallthrough?.pipeline === true)) this.runStage('after', this.after);
     else this.finish();
   }
 
-  private runStage(stage: 'before' | 'main' | 'after', pipeline: PipelineInstance | null): void {
+  /** Runs the next of the route's own pipelines. */
+  private runRoute(): void {
+    if (this.throughIndex === this.through.length) return this.runStage('main', this.main);
+    this.earlierAnswer = this.ctx?.answer ?? null;
+    this.runStage('through', this.through[this.throughIndex++] ?? null);
+  }
+
+  private runStage(stage: Stage, pipeline: PipelineInstance | null): void {
     this.stage = stage;
     if (this.ctx === null || pipeline === null) return this.finish();
     pipeline.run(this.ctx, this.stageDone);
@@ -284,6 +313,8 @@ export class RequestRun {
     this.before?.release();
     this.main?.release();
     this.after?.release();
+    if (this.through !== noPipelines) for (const pipeline of this.through) pipeline.release();
+    this.through = noPipelines;
     this.before = null;
     this.main = null;
     this.after = null;

@@ -92,6 +92,8 @@ function serve(
   const main = match.slot?.current ?? null;
   if (main === null) return run.refuse('RouteUnavailable');
   const { before, after, fallthrough } = winner.content;
+  const through = match.path?.through ?? null;
+  if (through !== null && !run.passThrough(through)) return run.refuse('RouteUnavailable');
   if (!run.usePipelines(main, pipelineOf(listener, before), pipelineOf(listener, after), fallthrough)) {
     return run.refuse('RouteUnavailable');
   }

@@ -35,6 +35,8 @@ export interface CompiledPath<T = unknown> {
   readonly rewriteTarget: string;
   /** null = the path answers 503. */
   readonly slot: PipelineSlot<T> | null;
+  /** Pipelines that run before that of `slot`. */
+  readonly through: readonly PipelineSlot<T>[] | null;
   /** If set, the path redirects to HTTPS. */
   readonly redirect: PathContent['redirect'] | null;
   /** 0 = the owner's; negative = no limit. */
@@ -178,6 +180,7 @@ function compilePath<T>(
   return {
     // Fields that every request reads are kept together.
     slot: content.pipeline === null ? null : slot(content.pipeline),
+    through: content.through?.map((name) => slot(name)) ?? null,
     redirect: content.redirect ?? null,
     clientMaxBodySize: content.clientMaxBodySize,
     tracing: content.tracing,

@@ -109,6 +109,7 @@ export class Search<T> {
       if (names.length > 0) out.captures = new Captures(names, this.values);
     }
     if (path.redirect !== null) return null;
+    if (path.through?.some(({ current }) => current === null) === true) return 'RouteUnavailable';
     return path.slot === null || path.slot.current === null ? 'RouteUnavailable' : null;
   }
 }

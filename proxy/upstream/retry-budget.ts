@@ -2,7 +2,7 @@
 // Half is enough when one of two servers is down. A small reserve, refilled over time, covers pools with little traffic.
 
 const share = 0.5;
-const reserve = 10;
+const usualReserve = 10;
 /** Per millisecond. */
 const refill = 1 / 1000;
 /** Retries that can be saved up for a burst of failures, in addition to one for each request in progress. */
@@ -11,9 +11,15 @@ const most = 100;
 const reportMs = 15_000;
 
 export class RetryBudget {
-  private left = reserve;
+  private readonly reserve: number;
+  private left: number;
   private refilledAt = 0;
   private ranOutAt = Number.NEGATIVE_INFINITY;
+
+  constructor(reserve = usualReserve) {
+    this.reserve = reserve;
+    this.left = reserve;
+  }
 
   /** Requests pile up at a server that hangs, and then time out together. */
   request(inProgress: number): void {
@@ -36,6 +42,7 @@ export class RetryBudget {
   }
 
   private refill(now: number): void {
+    const { reserve } = this;
     if (this.left < reserve) this.left = Math.min(reserve, this.left + (now - this.refilledAt) * refill);
     this.refilledAt = now;
   }

@@ -157,7 +157,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   get retryBudget(): RetryBudget {
-    return (this.budgetOfRetries ??= new RetryBudget());
+    return (this.budgetOfRetries ??= new RetryBudget(this.content.retry?.reserve));
   }
 
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall {

@@ -1,7 +1,7 @@
 import { createServer, type RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { mirrorLimits } from '#proxy/filters/proxy/mirror.ts';
+import { mirrorLimits } from '#proxy/filters/mirror-call.ts';
 import { get, KeptConnection, post } from '#test/support/answers.ts';
 import { manifest, proxying, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';

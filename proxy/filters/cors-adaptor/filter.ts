@@ -27,6 +27,10 @@ export const corsAdaptor = defineFilter({
         if (origin !== '' && wanted !== '') return preflight(ctx, policy, { origin, wanted, request });
         // Also for requests without an origin: a cache must not reuse the response for a cross-origin request.
         ctx.onResponse(varyByOrigin);
+        if (origin !== '' && policy.isDeclared) {
+          ctx.onResponse((response) => policy.replace(response.headers, origin));
+          return '';
+        }
         if (origin === '' || isOwn(request, origin)) return '';
         if (!policy.allows(origin, method)) {
           answerWith(ctx, 200);
@@ -49,7 +53,8 @@ interface Preflight {
 function preflight(ctx: RequestContext, policy: CorsPolicy, { origin, wanted, request }: Preflight): string {
   const names = request.headers.getAll('access-control-request-headers').join(', ');
   const headers = HeaderList.of(['Vary', 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers']);
-  if (policy.allows(origin, wanted) && policy.allowsHeaders(names)) policy.grant(headers, origin, wanted, names);
+  if (policy.isDeclared) policy.declare(headers, origin, wanted, names);
+  else if (policy.allows(origin, wanted) && policy.allowsHeaders(names)) policy.grant(headers, origin, wanted, names);
   answerWith(ctx, 204, '', headers);
   return 'preflighted';
 }

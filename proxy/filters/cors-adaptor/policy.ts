@@ -6,6 +6,8 @@ import { canonicalOrigin } from './origins.ts';
 import type { CorsSpec } from './schema.ts';
 
 export class CorsPolicy {
+  /** The gateway only states the policy, and browsers enforce it. */
+  readonly isDeclared: boolean;
   /** Lower case. */
   private readonly origins: ReadonlySet<string>;
   /** Text before and after the `*`. */
@@ -18,6 +20,8 @@ export class CorsPolicy {
   private readonly credentials: boolean;
   private readonly exposed: string;
   private readonly maxAge: string;
+  private readonly methodList: string;
+  private readonly headerList: string;
 
   constructor(spec: CorsSpec) {
     const origins = spec.allowedOrigins.map((origin) => origin.toLowerCase());
@@ -36,6 +40,9 @@ export class CorsPolicy {
     );
     // Otherwise any web page could use the cookies of its visitors.
     this.credentials = spec.allowCredentials && !this.anyOrigin;
+    this.isDeclared = spec.enforcedBy === 'browser';
+    this.methodList = this.methods.join(', ');
+    this.headerList = spec.allowedHeaders.join(', ');
     this.exposed = spec.exposedHeaders.join(', ');
     this.maxAge = spec.maxAge === 0 ? '' : String(Math.max(0, spec.maxAge));
   }
@@ -59,6 +66,27 @@ export class CorsPolicy {
     headers.append('Access-Control-Allow-Methods', method);
     if (names !== '') headers.append('Access-Control-Allow-Headers', names);
     if (this.maxAge !== '') headers.append('Access-Control-Max-Age', this.maxAge);
+  }
+
+  /** Like grant(), but with all that is allowed. Wildcards repeat the request, since `*` is literal with credentials. */
+  declare(headers: HeaderList, origin: string, method: string, names: string): void {
+    if (!this.allowsOrigin(origin.toLowerCase())) return;
+    this.grant(
+      headers,
+      origin,
+      this.methods.includes('*') ? method : this.methodList,
+      this.anyHeader ? names : this.headerList,
+    );
+    if (this.exposed !== '' && !(this.exposed === '*' && this.credentials)) {
+      headers.append('Access-Control-Expose-Headers', this.exposed);
+    }
+  }
+
+  /** Like expose(), but the server cannot allow other origins. */
+  replace(headers: HeaderList, origin: string): void {
+    headers.delete('access-control-allow-origin');
+    if (this.allowsOrigin(origin.toLowerCase())) this.expose(headers, origin);
+    else for (const name of ownFields) headers.delete(name);
   }
 
   /** Lets scripts read the response. If the server handles CORS itself, its headers are kept. */

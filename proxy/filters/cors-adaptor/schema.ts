@@ -34,6 +34,13 @@ const spec = z.strictObject({
     -1,
     86_400_000,
   ).default(0),
+  enforcedBy: z
+    .enum(['gateway', 'browser'])
+    .meta({
+      description:
+        '`gateway`, the default, stops requests that are not allowed. `browser` passes them on without CORS headers, lists all allowed methods and headers in preflight responses, and replaces the CORS headers of servers.',
+    })
+    .optional(),
   supportCORSRequest: flag(
     'Accepted for compatibility with Easegress 2.0. It has no effect: all cross-origin requests are handled.',
   ).default(false),

@@ -12,7 +12,7 @@ import {
 import { Compression } from '../compression.ts';
 import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '../pool-call.ts';
 import { compileRequestMatcher } from '../request-matcher.ts';
-import { createMirror, type Mirror } from './mirror.ts';
+import { createMirror, type Mirror } from '../mirror-call.ts';
 import { proxySchema } from './schema.ts';
 
 interface ProxyPool extends CompiledPool {

@@ -1,5 +1,5 @@
 // RedirectorV2: redirects to the request URL with some parts replaced. If nothing changes, the request continues, so that
-// there are no redirect loops.
+// there are no redirect loops, unless `always` is set.
 
 import { type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
@@ -9,7 +9,7 @@ import { redirectorV2Schema } from './schema.ts';
 
 export const redirectorV2 = defineFilter({
   schema: redirectorV2Schema,
-  create({ scheme, hostname = '', port, path: change, statusCode }) {
+  create({ scheme, hostname = '', port, path: change, statusCode, always = false }) {
     const fullPath = change?.type === 'ReplaceFullPath' ? escapePath(change.replaceFullPath ?? '') : null;
     const prefix = change?.type === 'ReplacePrefixMatch' ? escapePath(change.replacePrefixMatch ?? '') : null;
     const elsewhere = scheme !== undefined || hostname !== '' || port !== undefined;
@@ -21,6 +21,16 @@ export const redirectorV2 = defineFilter({
         const path = rawPathOf(target);
         const changed = fullPath ?? (prefix === null ? path : withPrefix(ctx, target, prefix));
         const query = rawQueryOf(target);
+        if (always) {
+          const name = hostname || authority.replace(/:\d*$/, '');
+          const protocol = scheme ?? request.scheme;
+          // HTTP/1.0 clients may send no host.
+          const url =
+            name === ''
+              ? changed.replace(/^\/{2,}/, '/')
+              : `${protocol}://${name}${portSuffix(port, protocol)}${changed}`;
+          return redirect(ctx, statusCode, url + query);
+        }
         if (!elsewhere) {
           // A leading `//` would be read as the start of a host.
           return changed === path ? '' : redirect(ctx, statusCode, changed.replace(/^\/{2,}/, '/') + query);

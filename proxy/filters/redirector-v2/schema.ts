@@ -1,7 +1,7 @@
 // Fields of the RedirectorV2 filter, which are those of the redirect filter of the Gateway API.
 
 import { z } from 'zod';
-import { integer, text } from '#proxy/primitives/fields.ts';
+import { flag, integer, text } from '#proxy/primitives/fields.ts';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { hostField, redirectCode } from '../url-schema.ts';
 
@@ -32,6 +32,7 @@ export const redirectorV2Schema = defineFilterSchema({
       65_535,
     ).optional(),
     statusCode: redirectCode().default(302),
+    always: flag('Redirects even if the URL stays the same, and always sends a complete URL.').optional(),
   }),
   results: ['redirected'],
   answers: ['redirected'],

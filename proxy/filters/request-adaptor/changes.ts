@@ -64,7 +64,7 @@ function hostOf(headers: Readonly<Record<string, string>>): string {
 
 /** Only the first field that is set applies. The rest of the path keeps the client's escapes where possible. */
 function compilePathEdit(spec: NonNullable<RequestChangesSpec['path']>): PathEdit | null {
-  const { replace = '', addPrefix = '', trimPrefix = '', regexpReplace } = spec;
+  const { replace = '', addPrefix = '', trimPrefix = '', replacePrefix, regexpReplace } = spec;
   if (replace !== '') {
     const whole = escapePath(replace);
     return () => whole;
@@ -77,6 +77,7 @@ function compilePathEdit(spec: NonNullable<RequestChangesSpec['path']>): PathEdi
     const bytes = Buffer.byteLength(trimPrefix);
     return (path) => (decodedPathOf(path).startsWith(trimPrefix) ? rooted(rawRest(path, bytes)) : path);
   }
+  if (replacePrefix !== undefined) return prefixEdit(replacePrefix.prefix, replacePrefix.replace);
   if (regexpReplace === undefined) return null;
   const regexp = compile(regexpReplace.regexp);
   return (path) => {
@@ -84,6 +85,17 @@ function compilePathEdit(spec: NonNullable<RequestChangesSpec['path']>): PathEdi
     beginEffort();
     const replaced = regexp.replaceAll(text, regexpReplace.replace);
     return replaced === text ? path : escapePath(replaced);
+  };
+}
+
+function prefixEdit(prefix: string, replacement: string): PathEdit {
+  const bare = prefix.replace(/\/$/, '');
+  const parent = `${bare}/`;
+  const bytes = Buffer.byteLength(bare);
+  const start = escapePath(replacement).replace(/\/$/, '');
+  return (path) => {
+    const text = decodedPathOf(path);
+    return text === bare || text.startsWith(parent) ? rooted(start + rawRest(path, bytes)) : path;
   };
 }
 

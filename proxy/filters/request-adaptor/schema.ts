@@ -18,6 +18,13 @@ const pathSchema = z.strictObject({
   replace: text('New path.', 2048).optional(),
   addPrefix: prefix('Prefix to add to the path.').optional(),
   trimPrefix: prefix('Prefix to remove from the path.').optional(),
+  replacePrefix: z
+    .strictObject({
+      prefix: prefix('Prefix to replace. It matches whole segments: `/a` matches `/a/b`, but not `/ab`.'),
+      replace: text('New prefix. A slash at its end is ignored.', 2048).default(''),
+    })
+    .meta({ description: 'Replaces the first segments of the path.' })
+    .optional(),
   regexpReplace: z
     .strictObject({
       regexp: regexpField('Regular expression to find in the decoded path (RE2 syntax).'),

@@ -1,6 +1,6 @@
 // ResponseAdaptor: changes headers and body of the current response, then compresses or decompresses it.
 
-import { defineFilter } from '#proxy/pipeline/filter.ts';
+import { defineFilter, type PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
 import { replaceResponseBody } from '#proxy/pipeline/whole-body.ts';
 import { bytesOfText } from '#proxy/template/bytes.ts';
@@ -17,9 +17,17 @@ export const responseAdaptor = defineFilter({
     const changes = compileChanges(spec);
     const source = spec.template ?? '';
     const template = source === '' ? null : new FilterTemplate(source, { ...spec, keepsResponse: false }, scope);
+    const finalEdit = spec.finalHeader && compileHeaderEdit(spec.finalHeader);
+    const onResponse = finalEdit && (({ headers }: PipelineResponse) => finalEdit(headers));
+    const changesNow =
+      Boolean(changes.header ?? changes.body ?? template) || Boolean(spec.compress) || Boolean(spec.decompress);
     return {
       handle(ctx) {
         const { response, request } = ctx;
+        if (onResponse !== undefined) {
+          ctx.onResponse(onResponse);
+          if (!changesNow) return '';
+        }
         if (response === null) return 'responseNotFound';
         const finish = ({ header, body }: Changes): ResultOrToken => {
           header?.(response.headers);

@@ -20,7 +20,17 @@ export type ResponseChangesSpec = z.infer<typeof responseChangesSchema>;
 export const responseAdaptorSchema = defineFilterSchema({
   kind: 'ResponseAdaptor',
   description: 'Changes the headers or body of a response.',
-  spec: z.strictObject({ ...changes, ...codingFields, ...templateFields }),
+  spec: z.strictObject({
+    ...changes,
+    finalHeader: headerEditSchema
+      .meta({
+        description:
+          'Like `header`, but for the response that the client gets, whichever filter makes it. The filter may then run before there is a response.',
+      })
+      .optional(),
+    ...codingFields,
+    ...templateFields,
+  }),
   results: ['responseNotFound', 'compressFailed', 'decompressFailed', 'buildErr'],
   status: 'stable',
   untrusted: 'yes',

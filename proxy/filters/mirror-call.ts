@@ -8,9 +8,9 @@ import { keptBytes, memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { TeeBody } from '#proxy/exchange/tee-body.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { RelayedClient, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import { type CompiledPool, failuresOf, relayedClientOf } from '../pool-call.ts';
-import type { Pool } from '../pool-schema.ts';
-import { compileRequestMatcher } from '../request-matcher.ts';
+import { type CompiledPool, failuresOf, relayedClientOf } from './pool-call.ts';
+import type { Pool } from './pool-schema.ts';
+import { compileRequestMatcher } from './request-matcher.ts';
 
 export const mirrorLimits = {
   /** Copies in progress, per filter and data thread. */

@@ -1,0 +1,24 @@
+// Mirror: sends a copy of the request, as it is at this point of the flow, to a pool. The flow goes on at once.
+
+import { defineFilter } from '#proxy/pipeline/filter.ts';
+import { Mirror } from '../mirror-call.ts';
+import { failuresOf } from '../pool-call.ts';
+import { mirrorSchema } from './schema.ts';
+
+export const mirror = defineFilter({
+  schema: mirrorSchema,
+  create({ pools: [pool], percent }, scope) {
+    const takes = (): boolean => scope.random() * 100 < percent;
+    const copies = new Mirror(
+      { upstream: scope.upstream('pools[0]'), takes, failureCodes: failuresOf(pool?.failureCodes ?? []) },
+      scope,
+    );
+    return {
+      handle(ctx) {
+        const { request } = ctx;
+        if (request !== null && request.method !== 'CONNECT') copies.copy(request, ctx);
+        return '';
+      },
+    };
+  },
+});

@@ -1,0 +1,41 @@
+// Fields of the Mirror filter, which sends copies of requests to a pool.
+
+import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { list } from '#proxy/primitives/fields.ts';
+import { inactiveFields } from '#proxy/primitives/shape.ts';
+import { checkMtls, mtlsSchema } from '../mtls-schema.ts';
+import { checkPool } from '../pool-rules.ts';
+import { poolSchema } from '../pool-schema.ts';
+
+const mirrorPool = poolSchema
+  .omit({
+    filter: true,
+    memoryCache: true,
+    compression: true,
+    spanName: true,
+    retryPolicy: true,
+    circuitBreakerPolicy: true,
+    timeLimiterPolicy: true,
+  })
+  .meta({ description: 'A group of servers.' });
+
+const spec = z.strictObject({
+  pools: list(mirrorPool, 1, 'Exactly one pool, which receives the copies.').min(1),
+  percent: z.number().min(0).max(100).meta({ description: 'Percentage of requests to copy, at random.' }).default(100),
+  mtls: mtlsSchema.optional(),
+});
+
+export const mirrorSchema = defineFilterSchema({
+  kind: 'Mirror',
+  description: 'Sends a copy of the request to a pool and discards its response.',
+  spec,
+  results: [],
+  status: 'stable',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: inactiveFields(spec),
+  events: ['mirrored', 'mirror_failed', 'mirror_dropped'],
+  pools: ({ pools }) => pools.map((pool) => ({ path: 'pools[0]', role: 'mirror', pool, verifies: true })),
+  check: ({ pools, mtls }) => [...pools.flatMap((pool) => checkPool(pool, 'pools[0]')), ...checkMtls(mtls)],
+});
