@@ -11,6 +11,9 @@ import type { Place } from './references.ts';
 type Kind = ResiliencePolicy['kind'];
 type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;
 
+/** Only generated pipelines have a `reserve`. */
+export type RetryWithReserve = PolicyOf<'Retry'> & { readonly reserve?: number };
+
 /** Unknown names are skipped; upstreams.ts reports them. */
 export function policiesOf(
   pool: Pool,
@@ -56,7 +59,7 @@ export function forwarderRetry(
   return { warning: { ...diagnostic('UnknownPolicy', object, `${path}.${retryField}`, message), severity: 'warning' } };
 }
 
-function retryOf(policy: PolicyOf<'Retry'>, codes: number[]): NonNullable<UpstreamContent['retry']> {
+function retryOf(policy: RetryWithReserve, codes: number[]): NonNullable<UpstreamContent['retry']> {
   return {
     attempts: policy.maxAttempts,
     wait: durationMs(policy.waitDuration),
@@ -64,6 +67,7 @@ function retryOf(policy: PolicyOf<'Retry'>, codes: number[]): NonNullable<Upstre
     jitter: policy.randomizationFactor,
     ...(policy.retryNonIdempotent ? { anyMethod: true } : {}),
     codes,
+    ...(policy.reserve === undefined ? {} : { reserve: policy.reserve }),
   };
 }
 

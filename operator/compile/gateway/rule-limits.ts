@@ -1,0 +1,57 @@
+// Translates `timeouts` and `retry` of a rule into fields of its pools and the policies that they name.
+
+import { durationMs } from '#proxy/primitives/duration.ts';
+import type { GrpcRule, HttpRule } from '#operator/resources/gateway/routes.ts';
+import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
+import { defaultTimeout } from '../ingress/backends.ts';
+import type { RetryWithReserve } from '../policies.ts';
+import type { Fields } from './filter-steps.ts';
+
+export interface RuleLimits {
+  readonly pool: Fields;
+  readonly policies: readonly ResiliencePolicy[];
+}
+
+type Limits = Pick<HttpRule, 'timeouts' | 'retry'>;
+
+const mostRetries = 999;
+
+/** Without `codes` only failed connections are retried. An empty list would mean every status from 500 on. */
+const unassignedStatus = 599;
+
+/** A rule names its attempts, so they should not run out in the first burst of failures. */
+const retryReserve = 100;
+
+export function statedLimits(rule: HttpRule | GrpcRule): Limits {
+  return 'timeouts' in rule || 'retry' in rule ? rule : {};
+}
+
+/** `streams`: the backend speaks HTTP/2, and may be a gRPC server that sends its head hours later. */
+export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): RuleLimits {
+  const { request, backendRequest } = timeouts;
+  const timeout = backendRequest ?? (request !== undefined || streams ? '0s' : defaultTimeout);
+  const pool: Record<string, unknown> = { timeout };
+  const policies: ResiliencePolicy[] = [];
+  if (request !== undefined && durationMs(request) > 0) {
+    pool['timeLimiterPolicy'] = 'request';
+    policies.push({ name: 'request', kind: 'TimeLimiter', timeoutDuration: request });
+  }
+  if (retry !== undefined && retry.attempts !== 0) {
+    const { codes, attempts = 1, backoff = '25ms' } = retry;
+    const policy: RetryWithReserve = {
+      name: 'retry',
+      kind: 'Retry',
+      maxAttempts: Math.min(attempts, mostRetries) + 1,
+      waitDuration: backoff,
+      backOffPolicy: 'exponential',
+      // The back-off is a minimum, and jitter would also shorten it.
+      randomizationFactor: 0,
+      retryNonIdempotent: false,
+      reserve: retryReserve,
+    };
+    pool['retryPolicy'] = policy.name;
+    pool['failureCodes'] = codes.length === 0 ? [unassignedStatus] : codes;
+    policies.push(policy);
+  }
+  return { pool, policies };
+}
