@@ -3,13 +3,11 @@
 
 import type { Exchange, RequestHead } from '#proxy/exchange/exchange.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
-import type { OwnerRouter } from '#proxy/router/owner.ts';
+import type { HostTable } from '#proxy/router/host-table.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import type { OpenTunnel } from './tunnels.ts';
 
-interface Hosts {
-  choose(authority: string): OwnerRouter<PipelineInstance> | null;
-}
+type Hosts = Pick<HostTable<PipelineInstance>, 'choose' | 'route'>;
 
 export class RoutedTunnel implements OpenTunnel {
   unroutedAt = 0;

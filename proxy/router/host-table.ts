@@ -96,7 +96,9 @@ export class HostTable<T = unknown> {
   /** Whether the host belongs to another listener of a Gateway than the one that the server name selected. */
   isForOtherListener(servername: string, host: string): boolean {
     const listener = this.serverNames.of(host);
-    return listener !== null && listener !== this.serverNames.of(servername);
+    if (listener === null || listener === this.serverNames.of(servername)) return false;
+    // A Gateway does not decide for the hosts of Ingresses and HTTPServers.
+    return this.owners.specificity(host) < specificityOf(listener.host);
   }
 
   /** The owner whose certificates count for a server name. A Gateway goes before a less specific owner of the host. */
