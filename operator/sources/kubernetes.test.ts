@@ -1,6 +1,8 @@
 // What the real API server cannot be made to do; the rest of this source is tested over it (test/apiserver).
 
 import { describe, expect, it } from 'vitest';
+import { namespaceKind } from '#operator/resources/namespace.ts';
+import { backendTlsPolicyKind } from '#operator/resources/gateway/backend-tls-policy.ts';
 import { httpServerKind } from '#operator/resources/http-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { referenceGrantKind } from '#operator/resources/reference-grant.ts';
@@ -39,5 +41,32 @@ describe('the first objects that are told', () => {
     ['the operator may not read', [refuses(403), refuses(403)]],
   ])('do not wait for an optional kind that %s', async (_, refusals) => {
     expect(await firstSeen([httpServerKind, listed], [referenceGrantKind, ...refusals])).toEqual(['HTTPServer/a']);
+  });
+});
+
+describe('with the Gateway API', () => {
+  it('a kind is listed and watched in the version that older CRDs serve', async () => {
+    const policy = apiObject('a', '1', { apiVersion: 'gateway.networking.k8s.io/v1alpha3', spec: {} });
+    await using api = await ScriptedApi.start(refuses(404), listOf('7', [policy]));
+    const kinds = [backendTlsPolicyKind];
+    await using opened = await openSourceOf(api.cluster, { namespaces: [], kinds, gatewayApi: true });
+    await opened.source.start(() => undefined);
+    const watch = await api.request(3);
+    expect([watch.pathname, watch.searchParams.has('watch')]).toEqual([
+      '/apis/gateway.networking.k8s.io/v1alpha3/backendtlspolicies',
+      true,
+    ]);
+    expect(opened.source.observed('BackendTLSPolicy/default/a')?.servedVersion).toBe('v1alpha3');
+  });
+
+  it.each([true, false])('the labels of namespaces are kept: %s', async (gatewayApi) => {
+    const labels = { team: 'shop' };
+    await using api = await ScriptedApi.start(listOf('7', [{ metadata: { name: 'a', resourceVersion: '1', labels } }]));
+    await using opened = await openSourceOf(api.cluster, { namespaces: [], kinds: [namespaceKind], gatewayApi });
+    const kept: unknown[] = [];
+    await opened.source.start((events) => {
+      for (const event of events) if (event.type === 'upsert') kept.push(event.object.labels);
+    });
+    expect(kept).toEqual(gatewayApi ? [labels] : []);
   });
 });

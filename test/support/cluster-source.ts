@@ -23,7 +23,7 @@ export function openSource(from: string | Cluster, ...namespaces: readonly strin
 
 export async function openSourceOf(
   from: string | Cluster,
-  what: Pick<KubernetesOptions, 'namespaces' | 'kinds' | 'configMaps'>,
+  what: Pick<KubernetesOptions, 'namespaces' | 'kinds' | 'configMaps' | 'gatewayApi'>,
 ): Promise<OpenedSource> {
   const cluster = typeof from === 'string' ? await clusterFromKubeconfig(from, Date.now) : from;
   const client = createApiClient(cluster);

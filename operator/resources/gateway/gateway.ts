@@ -32,7 +32,7 @@ const selectorSchema = z.strictObject({
 
 const listenerSchema = z.strictObject({
   name,
-  hostname: hostname.optional(),
+  hostname: hostname.optional().meta({ protects: true }),
   port,
   protocol: z.string().min(1).max(255),
   tls: z

@@ -2,7 +2,7 @@
 // fail and do not fall through to a rule with fewer checks.
 
 import type { z } from 'zod';
-import type { FieldPath, Finding } from '../finding.ts';
+import { type FieldPath, type Finding, formatPath } from '../finding.ts';
 import type { RawObject } from '../object.ts';
 import type { Reading } from '../read-pipeline.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
@@ -68,14 +68,16 @@ function readRule<R extends Rule>(
   return { rule: { ...(closed ?? schema.parse({})), fault }, findings };
 }
 
-/** With `match` for `matches`, the rule would take every request. */
-function isMisspeltMatches({ message }: Finding): boolean {
-  return message.endsWith('did you mean `matches`?');
+/** With `match` for `matches`, or with `path` beside it, the rule would take every request. */
+function isMisspeltMatches({ code, path, message }: Finding): boolean {
+  const [, , , field, below] = path;
+  if (!code.startsWith('Unknown') || below !== undefined) return false;
+  return /^(?:match|(?:path|headers|queryParams|method)$)/i.test(String(field)) || message.endsWith('`matches`?');
 }
 
 function strictAboutMatches(finding: Finding): Finding {
   if (!isMisspeltMatches(finding)) return finding;
-  const message = finding.message.replace('so it has no effect', 'so the rule is not served');
+  const message = `there is no field \`${formatPath(finding.path.slice(-1))}\` here, so the rule is not served; put its conditions into the list \`matches\``;
   return { ...finding, code: 'UnknownProtectingField', message };
 }
 

@@ -69,7 +69,7 @@ export const routeSchema = z.strictObject({
     .string()
     .optional()
     .meta({ inactiveValues: ['All'] }),
-  hostnames: z.array(hostname).max(256).default([]),
+  hostnames: z.array(hostname).max(256).default([]).meta({ protects: true }),
   rules: z.array(z.unknown()).max(256).optional(),
 });
 

@@ -1,0 +1,125 @@
+import { describe, expect, it } from 'vitest';
+import { formatPath } from '../finding.ts';
+import type { RawObject } from '../object.ts';
+import type { Reading } from '../read-pipeline.ts';
+import { readBackendTlsPolicy, readGateway } from './read-gateway.ts';
+import { readGrpcRoute, readHttpRoute } from './read-route.ts';
+import { gatewayReferences } from './references.ts';
+
+const found = ({ findings }: Reading<unknown>): string[] =>
+  findings.map(({ code, path }) => `${code} ${formatPath(path)}`);
+
+const backendRefs = [{ name: 'web', port: 80 }];
+const matches = [{ path: { value: '/admin' } }];
+const listener = { name: 'http', protocol: 'HTTP', port: 80 };
+
+describe('a route', () => {
+  it('gets the defaults of the CRDs, and hostnames in lower case', () => {
+    const spec = { parentRefs: [{ name: 'web' }], hostnames: ['Shop.Test'], rules: [{ matches: [], backendRefs }] };
+    expect(readHttpRoute(spec)).toMatchObject({
+      findings: [],
+      value: {
+        parentRefs: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway' }],
+        hostnames: ['shop.test'],
+        rules: [
+          {
+            matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+            backendRefs: [{ group: '', kind: 'Service', weight: 1 }],
+            fault: null,
+          },
+        ],
+      },
+    });
+    expect([readHttpRoute({}).value?.rules.length, readGrpcRoute({}).value?.rules.length]).toEqual([1, 0]);
+  });
+
+  it.each([
+    [{ filters: [{ type: 'Future' }] }, 'InvalidField spec.rules[0].filters[0].type'],
+    [{ filters: [{ type: 'ExtensionRef' }] }, 'InvalidField spec.rules[0].filters[0].extensionRef'],
+    [
+      { filters: [{ type: 'CORS', cors: { future: 1 } }] },
+      'UnknownProtectingField spec.rules[0].filters[0].cors.future',
+    ],
+    [
+      { filters: [{ type: 'ExternalAuth', externalAuth: { protocol: 'HTTP' } }] },
+      'ProtectionNotActive spec.rules[0].filters[0].externalAuth',
+    ],
+    [{ filter: [] }, 'UnknownProtectingField spec.rules[0].filter'],
+    [{ timeouts: { request: '5' } }, 'InvalidField spec.rules[0].timeouts.request'],
+  ])('keeps the matches of a rule with %j, but no backend', (more, finding) => {
+    const read = readHttpRoute({ rules: [{ matches, backendRefs, ...more }, { backendRefs }] });
+    expect(found(read)).toEqual([finding]);
+    expect(read.value?.rules).toMatchObject([
+      { matches, filters: [], backendRefs: [], fault: expect.stringContaining('spec.rules[0]') },
+      { backendRefs, fault: null },
+    ]);
+  });
+
+  it.each([
+    [{ matches: [{ cookies: [] }] }],
+    [{ matches: [{ path: { type: 'Prefix' } }] }],
+    [{ match: matches }],
+    [{ path: { value: '/admin' } }],
+    ['text'],
+  ])('matches nothing with the rule %j', (rule) => {
+    expect(readHttpRoute({ rules: [rule] }).value?.rules).toMatchObject([{ matches: [], fault: expect.any(String) }]);
+  });
+
+  it('only warns of fields that restrict nothing', () => {
+    const read = readHttpRoute({ rules: [{ backendRefs, future: 1, sessionPersistence: { type: 'Cookie' } }] });
+    expect(found(read)).toEqual(['UnknownField spec.rules[0].future', 'NotYetActive spec.rules[0].sessionPersistence']);
+    expect(read.value?.rules).toMatchObject([{ backendRefs, fault: null }]);
+  });
+
+  it.each([{ hostnames: ['a.test:80'] }, { hostname: ['a.test'] }])('keeps only its parents with %j', (more) => {
+    expect(readHttpRoute({ parentRefs: [{ name: 'web' }], ...more }).value).toMatchObject({
+      parentRefs: [{ name: 'web' }],
+      rules: [],
+      fault: expect.stringContaining('spec.hostname'),
+    });
+  });
+});
+
+describe('an invalid object stays known:', () => {
+  it('a Gateway with an unknown way to check clients has no listeners', () => {
+    const read = readGateway({ gatewayClassName: 'a', listeners: [listener], tls: { frontend: { future: 1 } } });
+    expect(found(read)).toEqual(['UnknownProtectingField spec.tls.frontend.future']);
+    expect(read.value).toMatchObject({ gatewayClassName: 'a', listeners: [], fault: expect.any(String) });
+  });
+
+  it('a BackendTLSPolicy keeps its targets', () => {
+    const targetRefs = [{ kind: 'Service', name: 'web' }];
+    expect(readBackendTlsPolicy({ targetRefs, validation: {} }).value).toMatchObject({
+      targetRefs,
+      fault: expect.stringContaining('`hostname` is missing'),
+    });
+  });
+});
+
+describe('the objects to fetch', () => {
+  const of = (kind: string, spec: RawObject['spec']): readonly string[] => {
+    const marks = { createdAt: '', generation: 1, labels: {}, annotations: {}, location: '', imported: false };
+    return gatewayReferences({ kind, namespace: 'shop', name: 'one', spec, ...marks });
+  };
+  const validation = (name: string) => ({ caCertificateRefs: [{ kind: 'ConfigMap', name }] });
+
+  it('are the certificates and CAs of a Gateway', () => {
+    const certificateRefs = [{ name: 'a' }, { name: 'b', namespace: 'other' }, { name: 'c', kind: 'Vault' }];
+    const frontend = {
+      default: { validation: validation('all') },
+      perPort: [{ port: 443, tls: { validation: validation('port') } }],
+    };
+    const tls = { frontend, backend: { clientCertificateRef: { name: 'client' } } };
+    expect(
+      of('Gateway', { gatewayClassName: 'a', listeners: [{ ...listener, tls: { certificateRefs } }], tls }),
+    ).toEqual(['Secret/shop/a', 'Secret/other/b', 'ConfigMap/shop/all', 'ConfigMap/shop/port', 'Secret/shop/client']);
+  });
+
+  it('are the CAs of a BackendTLSPolicy', () => {
+    const spec = {
+      targetRefs: [{ kind: 'Service', name: 'web' }],
+      validation: { ...validation('ca'), hostname: 'web' },
+    };
+    expect(of('BackendTLSPolicy', spec)).toEqual(['ConfigMap/shop/ca']);
+  });
+});
