@@ -18,6 +18,8 @@ import { ingressOwnerCell } from './ingress/hosts.ts';
 import { memberClaims } from './ingress/member-claims.ts';
 import { functionRevisions, type RevisionClaim, revisionClaim } from './functions/revisions.ts';
 import { type PolicyClaim, tlsPolicies, tlsPolicyClaims } from './gateway/backend-tls.ts';
+import { gatewayClaims, gatewayPorts } from './gateway/claims.ts';
+import { gatewayPortCell } from './gateway/gateway-units.ts';
 import { memberId } from './ingress/member-id.ts';
 import { type KnativeClaim, knativeClaims, knativeHostClaims } from './knative/hosts.ts';
 import { referenceGrants } from './grants.ts';
@@ -34,6 +36,7 @@ import type { Tenancy } from './tenancy/options.ts';
 
 type ClaimValue =
   | SourcedPortClaim
+  | string
   | Origin
   | EndpointSliceSpec
   | ReferenceGrantSpec
@@ -88,6 +91,9 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
   }
   if (object?.kind === 'BackendTLSPolicy') for (const claim of tlsPolicyClaims(object)) add(tlsPolicies, claim);
+  for (const claim of object === null ? [] : gatewayClaims(object)) {
+    add(claim.kind, claim.kind === gatewayPorts ? { ...claim, output: gatewayPortCell } : claim);
+  }
   const revision = object?.kind === 'ControllerRevision' ? revisionClaim(object) : null;
   if (revision !== null) add(functionRevisions, revision);
   const routed = routeMemberOf(object);

@@ -9,6 +9,7 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
 import { defaultClassName, isOfClass } from '#operator/resources/class-name.ts';
+import { placementAnnotations } from '#operator/resources/gateway/placement.ts';
 import { readableAnnotations } from '#operator/resources/ingress-annotations.ts';
 import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
@@ -22,6 +23,9 @@ import { functionCell } from './functions/functions.ts';
 import { allowedFunction, type FunctionOptions, functionOptions, functionsOfFiles } from './functions/options.ts';
 import type { GatewayApiFacts } from './gateway-facts.ts';
 import { backendTlsPolicyCell } from './gateway/backend-tls.ts';
+import { gatewayClassCell } from './gateway/classes.ts';
+import { gatewayCell } from './gateway/gateway-units.ts';
+import { type GatewayOptions, gatewayOptions } from './gateway/options.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
 import { namedFiles, objects, type Parsed } from './inputs.ts';
@@ -65,6 +69,8 @@ export type CompilerOptions = PortMode & {
   readonly ingress?: IngressOptions;
   /** Defaults to the options for a folder of manifests. */
   readonly functions?: FunctionOptions;
+  /** Absent = no Gateway has a Service of its own. */
+  readonly gateways?: GatewayOptions;
   /** Absent = `trusted`. */
   readonly tenancy?: Tenancy;
   /** In a cluster: the namespace whose ConfigMaps may contain modules of filters. Absent = none. */
@@ -85,6 +91,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   const outputs = createOutputs();
   if (options.ingress !== undefined) graph.set(ingressOptions, '', options.ingress);
   if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
+  if (options.gateways !== undefined) graph.set(gatewayOptions, '', options.gateways);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
   for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
@@ -195,6 +202,7 @@ function contentOf(object: RawObject, before: Known | undefined): Content {
 const annotationsOf: Readonly<Record<string, (all: RawObject['annotations']) => RawObject['annotations']>> = {
   Ingress: readableAnnotations,
   IngressClass: (all) => all,
+  GatewayClass: placementAnnotations,
   KnativeIngress: (all) => ({ [knativeClassAnnotation]: knativeClassOf(all) }),
 };
 
@@ -227,6 +235,8 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   FunctionSpec: functionCell,
   Ingress: ingressCell,
   IngressClass: classCell,
+  GatewayClass: gatewayClassCell,
+  Gateway: gatewayCell,
   KnativeIngress: knativeIngressCell,
 };
 

@@ -23,18 +23,24 @@ const grantedCell: CellKind<boolean> = {
   same: (before, after) => before === after,
   compute(key, read) {
     const [fromKind = '', fromNamespace = '', kind = '', namespace = '', name = ''] = key.split(' ');
-    for (const [, { from, to }] of read.get(referenceGrants, namespace)?.entries() ?? []) {
-      const given = from.some(
-        (each) =>
-          each.group === groupOf(fromKind) && each.kind === apiKindOf(fromKind) && each.namespace === fromNamespace,
-      );
-      if (!given) continue;
-      if (to.some((each) => each.group === groupOf(kind) && each.kind === apiKindOf(kind) && isNamed(each.name, name)))
-        return true;
-    }
-    return false;
+    return grantsAllow(read, { kind: fromKind, namespace: fromNamespace }, { kind, namespace, name });
   },
 };
+
+/** Like isGranted(), for cells of the lowest level. They run again whenever a grant in the target's namespace changes. */
+export function grantsAllow(read: Reader, referrer: Omit<Origin, 'name'>, { kind, namespace, name }: Origin): boolean {
+  const { kind: fromKind, namespace: fromNamespace } = referrer;
+  for (const [, { from, to }] of read.get(referenceGrants, namespace)?.entries() ?? []) {
+    const given = from.some(
+      (each) =>
+        each.group === groupOf(fromKind) && each.kind === apiKindOf(fromKind) && each.namespace === fromNamespace,
+    );
+    if (!given) continue;
+    if (to.some((each) => each.group === groupOf(kind) && each.kind === apiKindOf(kind) && isNamed(each.name, name)))
+      return true;
+  }
+  return false;
+}
 
 function isNamed(granted: string | null | undefined, name: string): boolean {
   return granted === undefined || granted === null || granted === '' || granted === name;
@@ -57,6 +63,16 @@ export function refusal(
   told: { readonly object: Origin; readonly path: string },
 ): Diagnostic | null {
   if (from.namespace === target.namespace || isGranted(read, from, target)) return null;
+  return notGranted(read, from, target, told);
+}
+
+/** The finding for a reference that lacks a grant. */
+export function notGranted(
+  read: Reader,
+  from: Origin,
+  target: Origin,
+  told: { readonly object: Origin; readonly path: string },
+): Diagnostic {
   const title = `${target.kind} ${target.namespace}/${target.name}`;
   const { namespaces } = read.get(ingressOptions, '');
   if (namespaces.length > 0 && !namespaces.includes(target.namespace)) {

@@ -1,6 +1,7 @@
 // Settings of ports: address, TLS, client certificates, HTTP/3, keep-alive, limits and trusted peers apply to a port, not to
 // a single server. In a cluster they come from the fleet (fleet.ts). In a folder of manifests they come from the first valid
-// server on the port by namespace/name, or from a refused one if there is no other.
+// server on the port by namespace/name, or from a refused one if there is no other. A port without a server gets
+// them from a Gateway (gateway/port-settings.ts).
 // A server whose settings differ from those of its port is refused. Its hosts and paths stay in the routing table and
 // answer 503; otherwise a server that matches any host would get their requests.
 
@@ -9,6 +10,7 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import { defaultKeepAlive, type HttpServerSpec } from '#operator/resources/http-server.ts';
 import { emit, type Output, sameOutput } from './emit.ts';
 import { fleetInput, fleetPort } from './fleet.ts';
+import { portOfGateways } from './gateway/port-settings.ts';
 import type { CellKind, Reader } from './graph.ts';
 import { ingressOptions } from './ingress/options.ts';
 import { certificateCell } from './ingress/tls.ts';
@@ -47,7 +49,7 @@ const settingsCell: CellKind<PortSettings | null> = {
       const stated = fleetPort(read, port);
       return stated === undefined ? null : portSettingsOf({ ...stated, http3: false, refused: false });
     }
-    const settings = read.get(portClaims, port)?.first()?.value.settings ?? null;
+    const settings = (read.get(portClaims, port)?.first()?.value ?? portOfGateways(read, port))?.settings ?? null;
     return settings === null || settings.http3 ? null : settings;
   },
 };
@@ -60,7 +62,9 @@ const deciderCell: CellKind<string> = {
   compute(port, read) {
     if (read.get(fleetInput, '') !== null) return 'the fleet';
     const origin = read.get(portClaims, port)?.first()?.value.origin;
-    return origin === undefined ? '' : `${origin.kind} ${origin.namespace}/${origin.name}`;
+    if (origin !== undefined) return `${origin.kind} ${origin.namespace}/${origin.name}`;
+    const opened = portOfGateways(read, port);
+    return opened === null ? '' : `Gateway ${opened.gateway}`;
   },
 };
 
@@ -82,7 +86,7 @@ export const listenerCell: CellKind<Output> = {
 };
 
 /** Unit of the certificate in `--default-certificate`. */
-function namedDefault(read: Reader): string | null {
+export function namedDefault(read: Reader): string | null {
   const { defaultCertificate: secret } = read.get(ingressOptions, '');
   if (secret === null) return null;
   read.hold(certificateCell, secret);
@@ -161,6 +165,11 @@ function isFormerDefault(name: keyof PortSettings, claim: PortClaim, settings: P
 /** A server with only a CA expects client certificates to be required. */
 const statedBy: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'caCertBase64' };
 const pathOf: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'tls.clientAuth' };
+
+/** Who decides the settings of a port, for messages. */
+export function deciderOf(read: Reader, port: string): string {
+  return read.get(deciderCell, port);
+}
 
 /** Current settings of a port, for hosts.ts. */
 export function settingsOf(read: Reader, port: string): PortSettings | null {

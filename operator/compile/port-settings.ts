@@ -86,8 +86,8 @@ export function listenerContent(port: number, settings: PortSettings, certificat
 }
 
 /** Name of a listener unit. */
-export function listenerOf(port: number, address: string): string {
-  return `listener/default/${address === '' ? '*' : address}:${port}`;
+export function listenerOf(port: number, address: string, audience = 'default'): string {
+  return `listener/${audience}/${address === '' ? '*' : address}:${port}`;
 }
 
 /** For comparison; `` if not set. */

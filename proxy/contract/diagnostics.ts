@@ -6,6 +6,7 @@ import { poolDiagnostics } from './pool-diagnostics.ts';
 import { backendDiagnostics } from './backend-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
 import { functionDiagnostics } from './function-diagnostics.ts';
+import { gatewayDiagnostics } from './gateway-diagnostics.ts';
 import { knativeDiagnostics } from './knative-diagnostics.ts';
 import { nginxDiagnostics } from './nginx-diagnostics.ts';
 import { resilienceDiagnostics } from './resilience-diagnostics.ts';
@@ -315,6 +316,7 @@ export const diagnosticCodes = {
   ...poolDiagnostics,
   ...tenancyDiagnostics,
   ...knativeDiagnostics,
+  ...gatewayDiagnostics,
   ...backendDiagnostics,
   PortSettingConflict: {
     severity: 'error',

@@ -41,7 +41,8 @@ export const tlsContent = z.strictObject({
   /** Names as OpenSSL writes them, best first. */
   ciphers: strings,
   curves: strings,
-  clientAuth: z.enum(['none', 'optional', 'required']),
+  /** `requested` also admits clients with an invalid certificate. Proxies before version 1.14 reject it. */
+  clientAuth: z.enum(['none', 'requested', 'optional', 'required']),
   /** PEM: the CAs of client certificates. Empty when no client certificate is requested. */
   ca: z.string(),
   /** PEM; `` = none. */

@@ -263,6 +263,7 @@ export class TlsAcceptor {
   private admits(socket: TLSSocket): boolean {
     switch (this.content.clientAuth) {
       case 'none':
+      case 'requested':
         return true;
       case 'optional':
         return socket.authorized || socket.getPeerX509Certificate() === undefined;

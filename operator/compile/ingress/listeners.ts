@@ -60,8 +60,10 @@ export const ingressListenerCell: CellKind<Output> = {
     const { className, defaultCertificate } = options;
     const number = options[port as IngressPort];
     const name = read.get(ingressPortCell, port);
-    // Ports of a fleet or an HTTPServer already have a listener unit.
-    const othersMake = read.get(fleetInput, '') !== null || read.get(portClaims, String(number)) !== null;
+    // Ports of a fleet, an HTTPServer or a Gateway already have a listener unit.
+    const key = String(number);
+    const othersMake =
+      read.get(fleetInput, '') !== null || read.get(portClaims, key) !== null || settingsOf(read, key) !== null;
     if (number === null || name === null || othersMake) return { units: [], diagnostics: [] };
     const content: ListenerContent = {
       audience: 'default',

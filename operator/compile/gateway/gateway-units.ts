@@ -1,0 +1,182 @@
+// The units and facts of a Gateway: its own ports, and for each HTTPS port its certificates and an owner without rules
+// that holds them. Routes bring their own owners.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { GatewaySpec } from '#operator/resources/gateway/gateway.ts';
+import { emit, type Output, sameOutput, type Source } from '../emit.ts';
+import { fleetInput } from '../fleet.ts';
+import type { GatewayFacts, WantedService } from '../gateway-facts.ts';
+import type { CellKind, Reader } from '../graph.ts';
+import { ownerContent } from '../ingress/hosts.ts';
+import { ingressOptions } from '../ingress/options.ts';
+import { objects, type Parsed, portClaims } from '../inputs.ts';
+import { namedDefault } from '../listeners.ts';
+import { listenerContent, listenerOf } from '../port-settings.ts';
+import type { CompiledUnit } from '../result.ts';
+import { attachmentCell } from './attach.ts';
+import { gatewayRoutes } from './claims.ts';
+import { classOf } from './classes.ts';
+import { clientCertificateCell } from './client-certificate.ts';
+import { type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
+import { certificateName, listenerCertificates } from './listener-certificates.ts';
+import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
+
+const nothing: Output = { units: [], diagnostics: [] };
+
+/** Key: the object key. */
+export const gatewayCell: CellKind<Output> = {
+  name: 'gateway',
+  level: 8,
+  same: sameOutput,
+  compute(objectKey, read) {
+    const key = objectKey.slice(objectKey.indexOf('/') + 1);
+    const parsed = findGateway(read, key);
+    if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const { spec } = parsed.object;
+    const state = read.get(gatewayStateCell, key);
+    if (state === null) return { units: [], diagnostics: missingClass(read, parsed, spec) };
+    read.hold(gatewayUnitsCell, key);
+    const counts = new Map(read.get(attachedCell, key));
+    const identity = read.get(clientCertificateCell, key);
+    const fault = identity !== null && 'reason' in identity ? identity : null;
+    const facts: GatewayFacts = {
+      kind: 'gateway',
+      refused: state.refused,
+      unresolved: fault === null ? undefined : { reason: fault.reason, message: fault.diagnostic.message },
+      unserved: state.unserved,
+      ownAddresses: state.placement.kind === 'separate',
+      service: serviceOf(state, spec),
+      insecureFrontend: state.listeners.some(({ clients }) => clients.clientAuth === 'requested'),
+      listeners: state.listeners.map(({ facts: own, served }) => ({
+        ...own,
+        attachedRoutes: counts.get(own.name) ?? 0,
+        unit: own.unresolved?.reason === 'InvalidCertificateRef' ? null : (served?.unit ?? null),
+      })),
+    };
+    const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state)];
+    if (fault !== null) diagnostics.push(fault.diagnostic);
+    return { units: [], diagnostics, facts };
+  },
+};
+
+function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: GatewaySpec): Diagnostic[] {
+  const { className, classByName, classless } = read.get(ingressOptions, '');
+  // Without permission to read classes, a missing one cannot be detected.
+  if ((classByName && !classless) || classOf(read, gatewayClassName).state !== 'missing') return [];
+  const message = `GatewayClass ${gatewayClassName} does not exist; to have this gateway serve the Gateway, set \`gatewayClassName: ${className}\``;
+  return [diagnostic('GatewayClassNotFound', source.origin, 'spec.gatewayClassName', message)];
+}
+
+function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { placement }: GatewayState): Diagnostic[] {
+  const stated = Object.keys({ ...infrastructure?.labels, ...infrastructure?.annotations });
+  if (placement.kind === 'separate' || stated.length === 0) return [];
+  const message = `the Gateway has no Service of its own, so ${stated[0]} is set nowhere; in a cluster, use a GatewayClass with the placement \`separate\``;
+  return [diagnostic('InfrastructureIgnored', source.origin, 'spec.infrastructure', message)];
+}
+
+function serviceOf({ placement, refused, listeners }: GatewayState, spec: GatewaySpec): WantedService | undefined {
+  const ports = [...new Set(listeners.filter(isAccepted).map((listener) => listener.spec.port))];
+  if (placement.kind === 'shared' || refused !== undefined || ports.length === 0) return undefined;
+  const { labels = {}, annotations = {} } = spec.infrastructure ?? {};
+  const addresses = spec.addresses.map(({ value }) => value).filter((value) => value !== '');
+  return { fleet: placement.fleet, ports, addresses, labels, annotations };
+}
+
+/** Numbers of routes by listener. Key: `namespace/name` of the Gateway. */
+const attachedCell: CellKind<readonly (readonly [listener: string, routes: number])[]> = {
+  name: 'gateway-attached',
+  level: 5,
+  same: sameValue,
+  compute(key, read) {
+    const counts = new Map<string, number>();
+    for (const [, route] of read.get(gatewayRoutes, key)?.entries() ?? []) {
+      if (!read.get(validRouteCell, route)) continue;
+      const { parents } = read.get(attachmentCell, route);
+      const names = new Set(parents.flatMap(({ gateway, sections }) => (gateway === key ? sections : [])));
+      for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+    }
+    return [...counts];
+  },
+};
+
+/** A cell of its own, so that an edit of one route does not count all routes again. Key: the object key. */
+const validRouteCell: CellKind<boolean> = {
+  name: 'gateway-route-valid',
+  level: 1,
+  same: (before, after) => before === after,
+  compute(key, read) {
+    const object = read.get(objects, key)?.object;
+    return (object?.kind === 'HTTPRoute' || object?.kind === 'GRPCRoute') && object.spec.fault === null;
+  },
+};
+
+/** Key: `namespace/name` of the Gateway. */
+const gatewayUnitsCell: CellKind<Output> = {
+  name: 'gateway-units',
+  level: 7,
+  same: sameOutput,
+  compute(key, read) {
+    const { object, source } = findGateway(read, key) ?? {};
+    const state = read.get(gatewayStateCell, key);
+    if (state === null || source === undefined) return nothing;
+    const units = ownPorts(read, state, source);
+    const secure = state.listeners.flatMap(({ served, secrets }) =>
+      served?.scheme === 'https' ? [{ served, secrets }] : [],
+    );
+    for (const [unit, listeners] of Map.groupBy(secure, ({ served }) => served.unit)) {
+      const certificates = listeners.flatMap(({ served, secrets }) =>
+        listenerCertificates(read, served, secrets, source),
+      );
+      const content = {
+        ...ownerContent(unit, { rank: 1, createdAt: object?.createdAt ?? '', key }, []),
+        certificates: certificates.map((each) => each.unit.name),
+        serverNames: listeners.map(({ served }) => served.hostname),
+      };
+      units.push(
+        ...certificates,
+        emit('owner', `owner/Gateway/${key}/${listeners[0]?.served.port}`, content, [source]),
+      );
+    }
+    return { units, diagnostics: [] };
+  },
+};
+
+function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUnit[] {
+  const units = new Map<number, CompiledUnit>();
+  for (const { served, bindPort, clients } of state.listeners) {
+    if (served?.placement.kind !== 'separate' || bindPort === null || units.has(bindPort)) continue;
+    const settings = ownPortSettings(read, served.scheme === 'https', clients);
+    const content = listenerContent(bindPort, settings, defaultCertificate(state.listeners, served.port));
+    units.set(bindPort, emit('listener', served.unit, { ...content, audience: served.placement.fleet }, [source]));
+  }
+  return [...units.values()];
+}
+
+/** Clients without a known server name get the first certificate of the listener without a hostname. */
+function defaultCertificate(listeners: readonly ListenerState[], port: number): string | null {
+  for (const { served, secrets } of listeners) {
+    const [first] = secrets;
+    if (served?.port === port && served.hostname === '' && first !== undefined) return certificateName(served, first);
+  }
+  return null;
+}
+
+/** The listener unit of a folder's port whose settings come from a Gateway. Key: the port. */
+export const gatewayPortCell: CellKind<Output> = {
+  name: 'gateway-port',
+  level: 8,
+  same: sameOutput,
+  compute(key, read) {
+    if (read.get(fleetInput, '') !== null || read.get(portClaims, key) !== null) return nothing;
+    const opened = portOfGateways(read, key);
+    const source = opened === null ? undefined : findGateway(read, opened.gateway)?.source;
+    if (opened === null || source === undefined) return nothing;
+    const port = Number(key);
+    const { gateway, settings } = opened;
+    const listeners = read.get(gatewayStateCell, gateway)?.listeners ?? [];
+    const certificate = settings.https ? (defaultCertificate(listeners, port) ?? namedDefault(read)) : null;
+    const content = listenerContent(port, settings, certificate);
+    return { units: [emit('listener', listenerOf(port, ''), content, [source])], diagnostics: [] };
+  },
+};

@@ -1,0 +1,198 @@
+// Judges a Gateway and each of its listeners. Routes attach to the result (attach.ts), and gateway-units.ts turns it into
+// units and facts. The result does not depend on routes, nor on the content of a valid certificate.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Origin } from '#proxy/contract/units.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { GatewayListener, GatewaySpec } from '#operator/resources/gateway/gateway.ts';
+import { fleetInput } from '../fleet.ts';
+import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../gateway-facts.ts';
+import type { CellKind, Reader } from '../graph.ts';
+import { listenerOf } from '../port-settings.ts';
+import type { Placement, ServedListener } from './attachment.ts';
+import { classOf } from './classes.ts';
+import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
+import { secretsOf } from './listener-certificates.ts';
+import {
+  conflictOf,
+  type FieldFault,
+  gatewayRefusal,
+  kindsOf,
+  listenerRefusal,
+  overlapOf,
+  siblingsOf,
+} from './listener-rules.ts';
+import { gatewayOptions } from './options.ts';
+import { findGateway } from './port-settings.ts';
+import { allocatedPort, sharedPort, type WantedPort } from './ports.ts';
+
+export interface ListenerState {
+  readonly spec: GatewayListener;
+  readonly facts: Omit<ListenerFacts, 'attachedRoutes' | 'unit'>;
+  readonly served: ServedListener | null;
+  /** The port on the proxy Pods, for a Gateway with ports of its own. */
+  readonly bindPort: number | null;
+  readonly clients: ClientValidation;
+  /** `namespace/name` of its certificates. */
+  readonly secrets: readonly string[];
+}
+
+export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'> {
+  readonly placement: Placement;
+  readonly listeners: readonly ListenerState[];
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+interface Judging {
+  readonly read: Reader;
+  readonly origin: Origin;
+  readonly spec: GatewaySpec;
+  readonly placement: Placement;
+  /** False if a fault of the Gateway keeps all listeners from being served. */
+  readonly isOpen: boolean;
+  readonly diagnostics: Diagnostic[];
+  /** By port, because listeners on one port share the result and its findings. */
+  readonly validations: Map<number, ClientValidation>;
+}
+
+/** Null if the Gateway does not exist or is not ours. Key: `namespace/name`. */
+export const gatewayStateCell: CellKind<GatewayState | null> = {
+  name: 'gateway-state',
+  level: 2,
+  same: sameValue,
+  compute(key, read) {
+    const parsed = findGateway(read, key);
+    if (parsed === null || parsed.object === null) return null;
+    const { spec } = parsed.object;
+    const { origin } = parsed.source;
+    const found = classOf(read, spec.gatewayClassName);
+    if (found.state !== 'ours' && found.state !== 'refused') return null;
+    const placement: Placement = found.state === 'ours' ? found.placement : { kind: 'shared' };
+    const refusal = found.state === 'ours' ? gatewayRefusal(spec) : classRefusal(spec, found.finding);
+    const obstacle = refusal === null ? obstacleOf(read, spec, placement) : null;
+    const diagnostics = [refusal ?? obstacle].flatMap((fault) =>
+      fault === null ? [] : [diagnostic('GatewayNotAccepted', origin, fault.field, fault.message)],
+    );
+    const refused = spec.fault === null ? faultOf(refusal) : { reason: 'Invalid' as const, message: spec.fault };
+    const isOpen = refused === undefined && obstacle === null;
+    const judging: Judging = { read, origin, spec, placement, isOpen, diagnostics, validations: new Map() };
+    const listeners = spec.listeners.map((listener, index) => judge(judging, listener, `spec.listeners[${index}]`));
+    const isWaiting =
+      isOpen && placement.kind === 'separate' && listeners.some((each) => isAccepted(each) && each.bindPort === null);
+    return { placement, refused, unserved: isWaiting ? waiting : faultOf(obstacle), listeners, diagnostics };
+  },
+};
+
+export function isAccepted({ facts }: ListenerState): boolean {
+  return facts.refused === undefined && facts.conflict === undefined;
+}
+
+const waiting = {
+  reason: 'Pending',
+  message: 'the Service of the Gateway does not have all of its ports yet',
+} as const;
+
+function classRefusal({ gatewayClassName }: GatewaySpec, { message }: Diagnostic): FieldFault<'InvalidParameters'> {
+  const text = `GatewayClass ${gatewayClassName} is not accepted: ${message}`;
+  return { reason: 'InvalidParameters', field: 'spec.gatewayClassName', message: text };
+}
+
+/** Why a valid Gateway cannot be served. */
+function obstacleOf(
+  read: Reader,
+  { gatewayClassName, addresses }: GatewaySpec,
+  placement: Placement,
+): FieldFault<'NoResources' | 'AddressNotUsable'> | null {
+  if (placement.kind === 'separate') {
+    if (read.get(gatewayOptions, '').servicesIn !== null) return null;
+    const message = `Gateways of class ${gatewayClassName} need a Service of their own, which the operator may not create; set \`gatewayAPI.separate.enabled\` in the values of the chart`;
+    return { reason: 'NoResources', field: 'spec.gatewayClassName', message };
+  }
+  // The address may be meant to keep the Gateway private, so it is not served on another one.
+  const index = addresses.findIndex(({ value }) => value !== '');
+  if (index === -1) return null;
+  const remedy =
+    read.get(fleetInput, '') === null
+      ? 'set `address` in an HTTPServer on the same port instead'
+      : 'use a GatewayClass with the placement `separate`';
+  const message = `Gateways of class ${gatewayClassName} share one address, so this one cannot have ${addresses[index]?.value}; ${remedy}`;
+  return { reason: 'AddressNotUsable', field: `spec.addresses[${index}].value`, message };
+}
+
+function judge(judging: Judging, listener: GatewayListener, at: string): ListenerState {
+  const { read, origin, spec, placement, diagnostics } = judging;
+  const { name, port, hostname = '' } = listener;
+  const https = listener.protocol === 'HTTPS';
+  const clients = https ? validationOf(judging, port) : noValidation;
+  const conflict = conflictOf(listener, spec);
+  const invalid = listenerRefusal(listener) ?? (lacksAuthority(clients) ? noAuthority : null);
+  const bound = invalid === null && conflict === null ? bind(judging, { port, https, clients }) : unbound;
+  const refused = invalid ?? bound.refused;
+  const kinds = kindsOf(listener);
+  for (const [code, fault] of [
+    ['ListenerNotAccepted', refused],
+    ['ListenerConflict', conflict],
+    ['ListenerReferenceInvalid', kinds.fault],
+  ] as const) {
+    if (fault !== null) diagnostics.push(diagnostic(code, origin, `${at}.${fault.field}`, fault.message));
+  }
+  const { secrets, unresolved } = https ? secretsOf(read, origin, listener, at) : { secrets: [], unresolved: [] };
+  diagnostics.push(...unresolved.map(({ finding }) => finding));
+  const [first] = [...clients.unresolved, ...unresolved];
+  const facts = {
+    name,
+    supportedKinds: kinds.supported,
+    refused: faultOf(refused),
+    conflict: faultOf(conflict),
+    unresolved: first === undefined ? faultOf(kinds.fault) : { reason: first.reason, message: first.finding.message },
+    overlap: conflict === null ? overlapOf(listener, spec) : undefined,
+  };
+  const { unit, bindPort } = bound;
+  const gateway = `${origin.namespace}/${origin.name}`;
+  const siblings = [...new Set(siblingsOf(listener, spec).map((other) => other.hostname ?? ''))];
+  const served: ServedListener | null =
+    unit === null || (https && secrets.length === 0)
+      ? null
+      : { gateway, name, placement, unit, port, scheme: https ? 'https' : 'http', hostname, siblings };
+  return { spec: listener, facts, served, bindPort, clients, secrets };
+}
+
+const noAuthority: FieldFault<ListenerRefusal> = {
+  reason: 'NoValidCACertificate',
+  field: 'port',
+  message: 'no CA for the client certificates of this port is usable; correct the references in `spec.tls.frontend`',
+};
+
+function validationOf({ read, origin, spec, validations, diagnostics }: Judging, port: number): ClientValidation {
+  const known = validations.get(port);
+  if (known !== undefined) return known;
+  const clients = clientValidationOf(read, origin, spec, port);
+  validations.set(port, clients);
+  for (const { finding } of clients.unresolved) {
+    if (!diagnostics.some(({ path }) => path === finding.path)) diagnostics.push(finding);
+  }
+  return clients;
+}
+
+interface Bound {
+  readonly unit: string | null;
+  readonly bindPort: number | null;
+  readonly refused: FieldFault<ListenerRefusal> | null;
+}
+
+const unbound: Bound = { unit: null, bindPort: null, refused: null };
+
+function bind({ read, origin, placement, isOpen }: Judging, wanted: WantedPort): Bound {
+  if (!isOpen) return unbound;
+  if (placement.kind === 'separate') {
+    const bindPort = allocatedPort(read, origin, wanted.port);
+    return bindPort === null ? unbound : { ...unbound, unit: listenerOf(bindPort, '', placement.fleet), bindPort };
+  }
+  const found = sharedPort(read, wanted);
+  if ('unit' in found) return { ...unbound, unit: found.unit };
+  return { ...unbound, refused: { reason: 'PortUnavailable', field: 'port', message: found.unavailable } };
+}
+
+function faultOf<Reason extends string>(fault: FieldFault<Reason> | null): Fault<Reason> | undefined {
+  return fault === null ? undefined : { reason: fault.reason, message: fault.message };
+}

@@ -1,0 +1,53 @@
+// Settings of the ports that Gateways open: their own ports in a cluster, and in a folder the ports without an HTTPServer.
+
+import type { TlsContent } from '#proxy/contract/units.ts';
+import { canonicalJson } from '#proxy/primitives/canonical.ts';
+import { defaultKeepAlive } from '#operator/resources/http-server.ts';
+import { fleetPort } from '../fleet.ts';
+import type { Reader } from '../graph.ts';
+import { ingressOptions } from '../ingress/options.ts';
+import { find, type Parsed, type PortSettings } from '../inputs.ts';
+import { portSettingsOf } from '../port-settings.ts';
+import { gatewayPorts } from './claims.ts';
+import { classOf } from './classes.ts';
+import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
+import { conflictOf, gatewayRefusal, listenerRefusal } from './listener-rules.ts';
+
+/** `key`: `namespace/name`. */
+export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null {
+  const slash = key.indexOf('/');
+  return find(read, 'Gateway', key.slice(0, slash), key.slice(slash + 1));
+}
+
+const defaults = { keepAlive: true, keepAliveTimeout: defaultKeepAlive, maxConnections: 10_240 };
+
+/** Limits, trusted peers and the TLS policy are those of the fleet's port for Ingresses with the same protocol. */
+export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }: ClientValidation): PortSettings {
+  const model = fleetPort(read, String(read.get(ingressOptions, '')[https ? 'https' : 'http'])) ?? defaults;
+  const fixed = { address: '', https, http3: false, refused: false, clientCa: '', clientCrl: '' };
+  const settings = portSettingsOf({ ...model, ...fixed });
+  if (clientAuth === 'none') return settings;
+  // portSettingsOf() wrote this JSON.
+  const tls = canonicalJson({ ...(JSON.parse(settings.tls) as TlsContent), clientAuth, ca });
+  return { ...settings, clientAuth, caCertBase64: ca, tls };
+}
+
+/** In a folder, the oldest Gateway with a valid listener on the port decides its settings. Reads only inputs. */
+export function portOfGateways(read: Reader, port: string): { gateway: string; settings: PortSettings } | null {
+  const ingress = read.get(ingressOptions, '');
+  if (port === String(ingress.private)) return null;
+  for (const [, gateway] of read.get(gatewayPorts, port)?.entries() ?? []) {
+    const { object, source } = findGateway(read, gateway) ?? {};
+    if (object === undefined || object === null || source === undefined) continue;
+    const { spec } = object;
+    if (classOf(read, spec.gatewayClassName).state !== 'ours' || gatewayRefusal(spec) !== null) continue;
+    const listener = spec.listeners.find(
+      (each) => String(each.port) === port && listenerRefusal(each) === null && conflictOf(each, spec) === null,
+    );
+    if (listener === undefined) continue;
+    const https = listener.protocol === 'HTTPS';
+    const clients = https ? clientValidationOf(read, source.origin, spec, listener.port) : noValidation;
+    if (!lacksAuthority(clients)) return { gateway, settings: ownPortSettings(read, https, clients) };
+  }
+  return null;
+}
