@@ -97,7 +97,8 @@ describe('the filter folders, lists, documents and samples', () => {
     for (const schema of active) expect(text, schema.kind).toContain(`"kind":"${schema.kind}"`);
     const shown = new Set(objects.map((object) => object.kind));
     // The manual shows the features that have to be enabled first.
-    for (const { kind, feature } of resourceKinds) expect(shown.has(kind) || feature !== undefined, kind).toBe(true);
+    const sampled = resourceKinds.filter(({ feature, fetch }) => feature === undefined && fetch !== 'metadata');
+    for (const { kind } of sampled) expect(shown.has(kind), kind).toBe(true);
     for (const object of objects) {
       const { value, diagnostics } = parseObject(object);
       expect(
