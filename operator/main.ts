@@ -26,6 +26,7 @@ import { openAdmission } from './startup/open-admission.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
 import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
 import { openFunctions } from './startup/open-functions.ts';
+import { openGateways } from './startup/open-gateways.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { openPurges } from './startup/open-purges.ts';
 import { knativeGatewayOf } from './settings/knative.ts';
@@ -105,16 +106,17 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   };
 }
 
-/** Status is only written in a cluster. */
+/** Status and the Services of Gateways are only written in a cluster. */
 function openStatusWriting(
   settings: OperatorSettings,
   fleetKnown: () => boolean,
   kit: OperatorKit,
-): Pick<ControlOptions, 'writing'> {
+): Pick<ControlOptions, 'writing' | 'onFacts'> {
   const { client, cluster: source, leadership, log, run } = kit;
   if (client === null || source === null) return {};
   const nginx = nginxOptionsOf(settings);
   const knative = knativeGatewayOf(settings);
+  const gateways = openGateways(settings, kit);
   const writing = openWriting(settings, {
     client,
     source,
@@ -122,10 +124,11 @@ function openStatusWriting(
     fleetKnown,
     nginx,
     knative,
+    gatewayAddresses: gateways,
     clock: systemClock,
     log,
   });
-  return { writing: run.use(writing) };
+  return { writing: run.use(writing), onFacts: (facts) => gateways?.take(facts) };
 }
 
 /** Metrics, debug pages and the expiry check of the default certificate. */

@@ -116,6 +116,36 @@ knative:
 gatewayAPI:
   # Serve them. The operator may then read these kinds and write their status, and read ConfigMaps for CA certificates.
   enabled: false
+  # Create the GatewayClasses: always, never or auto. auto: if the cluster has their CRD and watchNamespaces is empty.
+  createClasses: auto
+  separate:
+    # Offer the class <className>-separate, whose Gateways each get a Service in front of the release's proxies. The operator
+    # may then write Services in its own namespace. See docs/gateway-addresses.md.
+    enabled: false
+  # Classes <className>-<name>, whose Gateways each get a Service in front of proxies that serve only this class. An entry
+  # has a name, and may have `proxy` and `service` with values that differ from those of proxy and gatewayAPI.service.
+  fleets: []
+  # The Services of those Gateways.
+  service:
+    # LoadBalancer, NodePort or ClusterIP.
+    type: LoadBalancer
+    # Annotations of the Services. Clouds use them to configure load balancers.
+    annotations: {}
+    # Labels of the Services.
+    labels: {}
+    # Cluster or Local. Local preserves client addresses and sends no traffic to nodes without a proxy.
+    externalTrafficPolicy: Cluster
+    # Load balancer implementation to use. Default: the cluster's.
+    loadBalancerClass: ''
+    # CIDRs that the load balancers accept. Empty: all.
+    loadBalancerSourceRanges: []
+    # SingleStack, PreferDualStack or RequireDualStack. Default: the cluster's.
+    ipFamilyPolicy: ''
+  # Addresses and CIDRs that Gateways may ask for in spec.addresses. Empty: none.
+  addresses: []
+  # Keys of labels and annotations that Gateways may put on their Service, such as example.com/*. Empty: all, or none with
+  # tenancy strict.
+  infrastructureKeys: []
 
 # -- Functions ----------------------------------------------------------------------------------------------------------
 

@@ -83,6 +83,19 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     rooms: ['operator/status', 'operator/resources', 'operator/compile/result.ts', ...contract],
     pure: true,
   },
+  // The Services of Gateways with addresses of their own.
+  'operator/gateways': {
+    rooms: [
+      'operator/compile/gateway-facts.ts',
+      'operator/kubernetes',
+      'operator/resources',
+      'operator/status/writing/addresses.ts',
+      'operator/status/writing/write-queue.ts',
+      'proxy/primitives',
+      'proxy/process',
+    ],
+    packages: ['zod'],
+  },
   // Revisions, workloads, scaling, cron triggers and status of functions.
   'operator/functions': {
     rooms: [
@@ -253,6 +266,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/settings': {
     rooms: [
       'operator/console/local-guard.ts',
+      'operator/gateways/options.ts',
       'operator/knative/options.ts',
       'operator/nginx',
       'operator/compile',

@@ -10,7 +10,8 @@ export type CompilerSettings = Parameters<typeof ingressOptionsOf>[0] &
   Pick<
     OperatorSettings,
     'className' | 'fleetPorts' | 'defaultCertificate' | 'tenancy' | 'customFiltersFrom' | 'release' | 'podNamespace'
-  >;
+  > &
+  Partial<Pick<OperatorSettings, 'gatewayServices'>>;
 
 export function compilerOptionsOf(settings: CompilerSettings): CompilerOptions {
   const { kubernetes, className, fleetPorts, tenancy, defaultCertificate: secret } = settings;
@@ -25,5 +26,6 @@ export function compilerOptionsOf(settings: CompilerSettings): CompilerOptions {
   const selfMade = defaultCertificate === null && fleetPorts.some(({ https }) => https);
   const fleet = { ports: fleetPorts, defaultCertificate, selfMade };
   const { customFiltersFrom } = settings;
-  return { portMode: 'fleet', fleet, ...shared, ...(customFiltersFrom === '' ? {} : { customFiltersFrom }) };
+  const gateways = { servicesIn: settings.gatewayServices == null ? null : settings.podNamespace };
+  return { portMode: 'fleet', fleet, gateways, ...shared, ...(customFiltersFrom === '' ? {} : { customFiltersFrom }) };
 }

@@ -8,6 +8,7 @@ import { clusterFields } from './cluster.ts';
 import { consoleFault, consoleFields } from './console.ts';
 import { certificateFault, fleetFields, ingressPortFault, privatePortFault } from './fleet.ts';
 import { functionFields, functionsFault } from './functions.ts';
+import { gatewayServiceFields, gatewayServicesFault } from './gateway-services.ts';
 import { ingressFields } from './ingress.ts';
 import { knativeFault } from './knative.ts';
 import { publishFault, publishFields } from './publish.ts';
@@ -75,6 +76,7 @@ export const operatorSettingsSchema = z
     ...tenancyFields,
     ...functionFields,
     ...ingressFields,
+    ...gatewayServiceFields,
     ...fleetFields,
     ...clusterFields,
     ...publishFields,
@@ -94,6 +96,7 @@ export const operatorSettingsSchema = z
       certificateFault(settings) ??
       publishFault(settings) ??
       functionsFault(settings) ??
+      gatewayServicesFault(settings) ??
       customFiltersFault(settings);
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
   });

@@ -6,6 +6,7 @@ import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { trimAfter } from '#proxy/process/trim.ts';
 import { createCompiler, type Compiler, type CompilerOptions } from '#operator/compile/compile.ts';
+import type { GatewayApiFacts } from '#operator/compile/gateway-facts.ts';
 import { startLoop, type Loop } from '#operator/loop/loop.ts';
 import { FleetQuestions, type AskFleet } from '#operator/publish/ask-fleet.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
@@ -49,6 +50,8 @@ export interface ControlOptions {
   readonly functions?: StartFunctions;
   /** For the runner of inline functions, which is a child process unless status is written to a cluster. */
   readonly runner?: ChildRunnerOptions;
+  /** Gets the facts about objects of the Gateway API that a compile has changed. */
+  readonly onFacts?: (facts: ReadonlyMap<string, GatewayApiFacts | null>) => void;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
   /** Gets a line for each object whose conditions changed. */
@@ -63,6 +66,7 @@ export async function startControl({
   print,
   signal,
   writing,
+  onFacts,
   functions: given,
   runner = { env: {}, argv: [] },
 }: ControlOptions): Promise<Control> {
@@ -97,7 +101,11 @@ export async function startControl({
     startLoop({
       source,
       store,
-      compile: (changes) => compiler.update(changes),
+      compile(changes) {
+        const delta = compiler.update(changes);
+        if (delta.facts !== undefined) onFacts?.(delta.facts);
+        return delta;
+      },
       slices: compiler,
       publish(delta) {
         sessions.publish(delta);

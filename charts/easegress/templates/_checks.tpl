@@ -10,6 +10,7 @@
 {{- include "easegress.checks.ports" . -}}
 {{- include "easegress.checks.scope" . -}}
 {{- include "easegress.checks.functions" . -}}
+{{- include "easegress.checks.gateways" . -}}
 {{- end -}}
 
 {{- /* Not every release name is a valid name for a Service. */ -}}

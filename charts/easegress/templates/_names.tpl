@@ -54,7 +54,7 @@
 app.kubernetes.io/name: easegress
 app.kubernetes.io/instance: {{ include "easegress.fullname" .root }}
 {{- with .component }}
-app.kubernetes.io/component: {{ . }}
+app.kubernetes.io/component: {{ eq . "proxy" | ternary (include "easegress.proxyComponent" $.root) . }}
 {{- end }}
 {{- end -}}
 

@@ -13,6 +13,9 @@ spec:
   ingress:
     - ports:
         {{- include "easegress.ports.networkPolicy" . | trim | nindent 8 }}
+        {{- if include "easegress.gateways.separate" . }}
+        - {{ include "easegress.gateways.podPorts" . }}
+        {{- end }}
       {{- with .Values.networkPolicy.from }}
       from:
         {{- toYaml . | nindent 8 }}
@@ -53,6 +56,11 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "easegress.selector" $operator | nindent 14 }}
+        {{- range (.Values.gatewayAPI).fleets }}
+        - podSelector:
+            matchLabels:
+              {{- include "easegress.selector" (dict "root" $ "component" (print "proxy-" .name)) | nindent 14 }}
+        {{- end }}
         {{- if include "easegress.functionRuntime" (list . "inline") }}
         - namespaceSelector:
             matchExpressions:

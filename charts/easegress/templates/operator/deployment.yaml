@@ -66,7 +66,10 @@ spec:
             - --listen=:{{ .Values.operator.pushPort }}
             - --peer-token-file=/run/easegress/peer/token
             - --names={{ $name }}.{{ $namespace }}.svc,{{ $name }}.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
-            - --proxy-service-accounts={{ $namespace }}/{{ include "easegress.serviceAccount" (dict "root" . "component" "proxy") }}
+            - --proxy-service-accounts={{ $namespace }}/{{ include "easegress.serviceAccount" (dict "root" . "component" "proxy") }}{{ include "easegress.gateways.accounts" . }}
+            {{- if include "easegress.gateways.services" . }}
+            - {{ printf "--gateway-services=%s" (include "easegress.gateways.options" . | replace "$" "\\u0024") | quote }}
+            {{- end }}
             {{- if eq (include "easegress.publishFrom" .) "addresses" }}
             - --publish-status-address={{ join "," .Values.publish.addresses }}
             {{- else if eq (include "easegress.publishFrom" .) "service" }}

@@ -1,6 +1,6 @@
 {{- with .Values.proxy.autoscaling }}
 {{- if .enabled }}
-{{- $name := printf "%s-proxy" (include "easegress.fullname" $) }}
+{{- $name := printf "%s-%s" (include "easegress.fullname" $) (include "easegress.proxyComponent" $) }}
 {{- $targets := dict "cpu" .targetCPUUtilizationPercentage "memory" .targetMemoryUtilizationPercentage }}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

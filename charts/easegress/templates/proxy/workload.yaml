@@ -1,6 +1,6 @@
 {{- $of := dict "root" . "component" "proxy" -}}
 {{- $proxy := .Values.proxy -}}
-{{- $name := printf "%s-proxy" (include "easegress.fullname" .) -}}
+{{- $name := printf "%s-%s" (include "easegress.fullname" .) (include "easegress.proxyComponent" .) -}}
 {{- $operator := printf "%s-operator.%s.svc.%s:%d" (include "easegress.fullname" .) (include "easegress.namespace" .) .Values.clusterDomain (int .Values.operator.pushPort) -}}
 {{- $onNode := include "easegress.onNode" . -}}
 {{- $rolling := ternary (dict "maxSurge" 0 "maxUnavailable" 1) (dict "maxSurge" 1 "maxUnavailable" 0) (not (empty $onNode)) -}}

@@ -1,0 +1,92 @@
+// The requests that create, change and delete the Service of a Gateway. Server-side apply keeps what others add, such as
+// node ports and the annotations of a cloud's controller.
+
+import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
+import { readApiObject, readPage, type ApiObject } from '#operator/kubernetes/watch-lines.ts';
+import { readService, type Manifest, type PresentService } from './manifest.ts';
+
+export interface Place {
+  readonly client: ApiClient;
+  /** The collection of Services. */
+  readonly path: string;
+  readonly release: string;
+}
+
+/** Throws an ApiError with status 409 if the name belongs to a Service that is not ours. */
+export async function applyService(place: Place, manifest: Manifest): Promise<PresentService> {
+  const { client, release } = place;
+  const { name } = manifest.metadata;
+  const path = `${place.path}/${name}`;
+  const [found, owner] = await Promise.all([get(client, path), get(client, `${place.path}/${release}-operator`)]);
+  if (found !== null && readService(found).release !== release) {
+    throw new ApiError(409, {
+      message: 'a Service of that name exists and does not belong to this release; delete it',
+    });
+  }
+  // An owner must be in the same namespace, so it cannot be the Gateway. With this one, no load balancer outlives the release.
+  const ownerReferences =
+    owner === null
+      ? []
+      : [{ apiVersion: 'v1', kind: 'Service', name: owner.metadata.name, uid: owner.metadata['uid'] }];
+  const metadata = { ...manifest.metadata, ownerReferences, uid: found?.metadata['uid'] };
+  const answer = await client.request({
+    method: 'PATCH',
+    path,
+    query: { fieldManager: 'easegress-gateways', force: 'true' },
+    contentType: 'application/apply-patch+yaml',
+    body: { apiVersion: 'v1', kind: 'Service', metadata, spec: manifest.spec },
+  });
+  return readService(readApiObject(answer));
+}
+
+export async function deleteService({ client, path }: Place, { name, uid }: PresentService): Promise<void> {
+  try {
+    await client.request({ method: 'DELETE', path: `${path}/${name}`, body: { preconditions: { uid } } });
+  } catch (error) {
+    if (!isNotFound(error)) throw error;
+  }
+}
+
+/**
+ * Whether the Gateway is gone or has moved to a class of another controller. Compile cannot tell that from a watch that has
+ * not started or a class that is missing for a moment, and a deleted load balancer does not get its address back.
+ */
+export async function hasLeft(client: ApiClient, gateway: string, controller: string): Promise<boolean> {
+  const [, namespace = '', name = ''] = gateway.split('/');
+  const found = await find(client, `namespaces/${encodeURIComponent(namespace)}/gateways`, name);
+  if (found === null) return true;
+  const itsClass = await find(client, 'gatewayclasses', specText(found, 'gatewayClassName'));
+  return itsClass !== null && specText(itsClass, 'controllerName') !== controller;
+}
+
+/** Uses a list, because the operator has no right to `get` these kinds. Older CRDs have only `v1beta1`. */
+async function find(client: ApiClient, collection: string, name: string): Promise<ApiObject | null> {
+  for (const version of ['v1', 'v1beta1']) {
+    try {
+      const path = `/apis/gateway.networking.k8s.io/${version}/${collection}`;
+      const [item] = readPage(await client.request({ path, query: { fieldSelector: `metadata.name=${name}` } })).items;
+      return item === undefined ? null : readApiObject(item);
+    } catch (error) {
+      if (!isNotFound(error)) throw error;
+    }
+  }
+  return null;
+}
+
+async function get(client: ApiClient, path: string): Promise<ApiObject | null> {
+  try {
+    return readApiObject(await client.request({ path }));
+  } catch (error) {
+    if (isNotFound(error)) return null;
+    throw error;
+  }
+}
+
+function isNotFound(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 404;
+}
+
+function specText({ spec }: ApiObject, field: string): string {
+  const value: unknown = typeof spec === 'object' && spec !== null ? Reflect.get(spec, field) : '';
+  return typeof value === 'string' ? value : '';
+}
