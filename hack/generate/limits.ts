@@ -35,6 +35,7 @@ import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
+import { mostPerNamespace, podPorts } from '#operator/gateways/port-ledger.ts';
 import { knativeBounds } from '#operator/knative/routes.ts';
 import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
@@ -452,6 +453,12 @@ function objects(): Row[] {
       count(mostMembers),
       none,
       '`HostConflict`: the oldest ones are served',
+    ],
+    [
+      'ports of Gateways with [their own address](gateway-addresses.md#ports-on-the-proxies): all; of one namespace',
+      [podPorts.last - podPorts.first + 1, mostPerNamespace].map(count).join('; '),
+      none,
+      '`Programmed=False` with `NoResources`; `easegress_operator_gateway_ports`',
     ],
     [
       'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
