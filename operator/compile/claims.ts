@@ -20,6 +20,8 @@ import { functionRevisions, type RevisionClaim, revisionClaim } from './function
 import { type PolicyClaim, tlsPolicies, tlsPolicyClaims } from './gateway/backend-tls.ts';
 import { gatewayClaims, gatewayPorts } from './gateway/claims.ts';
 import { gatewayPortCell } from './gateway/gateway-units.ts';
+import { claimedHosts } from './gateway/host-claims.ts';
+import { matchClaims, matchClaimsOf } from './gateway/match-claims.ts';
 import { memberId } from './ingress/member-id.ts';
 import { type KnativeClaim, knativeClaims, knativeHostClaims } from './knative/hosts.ts';
 import { referenceGrants } from './grants.ts';
@@ -91,6 +93,12 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
   }
   if (object?.kind === 'BackendTLSPolicy') for (const claim of tlsPolicyClaims(object)) add(tlsPolicies, claim);
+  if (object?.kind === 'HTTPRoute' || object?.kind === 'GRPCRoute') {
+    for (const claim of matchClaimsOf(object)) add(matchClaims, claim);
+  }
+  if (tenancy === 'strict' && object !== null) {
+    for (const claim of hostAreaClaims(source.origin, object.createdAt, claimedHosts(object))) add(claim.kind, claim);
+  }
   for (const claim of object === null ? [] : gatewayClaims(object)) {
     add(claim.kind, claim.kind === gatewayPorts ? { ...claim, output: gatewayPortCell } : claim);
   }

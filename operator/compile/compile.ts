@@ -26,6 +26,7 @@ import { backendTlsPolicyCell } from './gateway/backend-tls.ts';
 import { gatewayClassCell } from './gateway/classes.ts';
 import { gatewayCell } from './gateway/gateway-units.ts';
 import { type GatewayOptions, gatewayOptions } from './gateway/options.ts';
+import { routeCell } from './gateway/routes.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
 import { namedFiles, objects, type Parsed } from './inputs.ts';
@@ -237,6 +238,8 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   IngressClass: classCell,
   GatewayClass: gatewayClassCell,
   Gateway: gatewayCell,
+  HTTPRoute: routeCell,
+  GRPCRoute: routeCell,
   KnativeIngress: knativeIngressCell,
 };
 

@@ -9,6 +9,7 @@ import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts
 import { withoutFailedKeys } from '#operator/resources/nginx-annotations.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import { closedOwners } from './closed.ts';
+import { routeBefore } from '../gateway/match-claims.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { serverBefore } from '../hosts.ts';
 import { ingressBackend } from './backends.ts';
@@ -35,6 +36,7 @@ import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
 import { lostHosts, secretFindings } from './tls.ts';
 import { objects, type Parsed } from '../inputs.ts';
 import type { CompiledUnit } from '../result.ts';
+import { seniority } from '../tenancy/areas.ts';
 import { hostRefusal } from '../tenancy/hosts.ts';
 
 /** Key: the Ingress's object key. */
@@ -104,6 +106,7 @@ function compileIngress(
     for (const winner of [...Object.values(share.lost), share.fallbackLost]) if (winner !== null) winners.add(winner);
     rules.push(...ruleUnits(read, parsed, { host, share, ...made }));
     diagnostics.push(...conflicts(parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
+    diagnostics.push(...routeFindings(read, parsed, host, kept));
   }
   if (served === 0 && winners.size > 0) diagnostics.push(allTaken(parsed, [...winners]));
   diagnostics.push(...portFindings(read, parsed, spec), ...tlsFindings(read, parsed, spec), ...backends.diagnostics);
@@ -257,6 +260,21 @@ function conflicts(
   if (share.fallbackLost === null || share.fallbackLost === `${namespace}/${name}`) return found;
   const message = `Ingress ${share.fallbackLost} has the default backend ${hostText} and takes precedence, so this one gets no requests there`;
   return [...found, diagnostic('PathConflict', source.origin, 'spec.defaultBackend', message)];
+}
+
+function routeFindings(
+  read: Reader,
+  { source, object }: Parsed<'Ingress'>,
+  host: string,
+  paths: readonly HostPath[],
+): Diagnostic[] {
+  const order = seniority(source.origin, object?.createdAt ?? '');
+  return paths.flatMap(({ key, path, rule }) => {
+    const route = routeBefore(read, { host, key }, order);
+    if (route === null) return [];
+    const message = `${route.kind} ${route.namespace}/${route.name} also has ${path.type} ${path.path} of ${host} and takes precedence on the ports of its Gateway; remove one of the two paths`;
+    return [diagnostic('PathConflict', source.origin, `spec.rules[${rule.index}].http.paths[${path.index}]`, message)];
+  });
 }
 
 /** An HTTPServer with the same host has precedence over all Ingresses. */

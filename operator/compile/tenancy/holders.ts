@@ -7,6 +7,7 @@
 
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import { isOnSharedPorts } from '../gateway/host-claims.ts';
 import { isGranted } from '../grants.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { servedCell } from '../ingress/class.ts';
@@ -151,7 +152,9 @@ function mayShare(read: Reader, object: Origin, holder: Origin): boolean {
   return object.namespace === holder.namespace || isGranted(read, object, holder);
 }
 
-/** An Ingress of another class claims nothing here. */
-function isServed(read: Reader, { kind, namespace, name }: Origin): boolean {
+/** An object of another class claims nothing here. */
+function isServed(read: Reader, object: Origin): boolean {
+  const { kind, namespace, name } = object;
+  if (kind === 'HTTPRoute' || kind === 'GRPCRoute' || kind === 'Gateway') return isOnSharedPorts(read, object);
   return kind !== 'Ingress' || read.get(servedCell, `Ingress/${namespace}/${name}`).served;
 }

@@ -1,0 +1,118 @@
+// What one hostname of a route gets on one listener. Other listeners of the Gateway keep the hosts for which they are more
+// specific. On shared ports, tenancy, HTTPServers and Ingresses have a say as well.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Origin } from '#proxy/contract/units.ts';
+import type { Reader } from '../graph.ts';
+import { serverBefore } from '../hosts.ts';
+import { anyHost } from '../ingress/claims.ts';
+import { ingressPortCell } from '../ingress/listeners.ts';
+import { memberOrigin, memberTitle } from '../ingress/member-id.ts';
+import { servedMembers } from '../ingress/order.ts';
+import { areaOf, seniority } from '../tenancy/areas.ts';
+import { holderAgainst } from '../tenancy/holders.ts';
+import { hostRefusal, isStrict } from '../tenancy/hosts.ts';
+import type { ServedListener } from './attachment.ts';
+import { covers, hostMatchOf } from './hostnames.ts';
+import { matchKey, pathKey } from './match-claims.ts';
+import { matchesOf, type RouteObject } from './matches.ts';
+
+export interface HostShare {
+  /** Hostnames within it that belong to other listeners. */
+  readonly except: readonly string[];
+  /** Positions among the route's matches for which an older Ingress or function has the same path. */
+  readonly yielding: readonly number[];
+  /** The host answers 503. */
+  readonly closed: boolean;
+}
+
+export interface HostVerdict {
+  /** Null if the hostname is not served. */
+  readonly share: HostShare | null;
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+interface Hosted {
+  readonly route: RouteObject;
+  readonly origin: Origin;
+  readonly listener: ServedListener;
+  readonly hostname: string;
+}
+
+export function hostVerdict(read: Reader, hosted: Hosted): HostVerdict {
+  const { listener, hostname } = hosted;
+  const narrower = listener.siblings.filter((other) => other !== listener.hostname && covers(listener.hostname, other));
+  if (narrower.some((other) => covers(other, hostname))) return { share: null, diagnostics: [] };
+  const except = narrower.filter((other) => covers(hostname, other)).toSorted();
+  const alone = { except, yielding: [], closed: false };
+  if (listener.placement.kind !== 'shared') return { share: alone, diagnostics: [] };
+  const refusal = tenancyRefusal(read, hosted);
+  if (refusal !== null) return { share: null, diagnostics: [refusal] };
+  const server = serverBefore(read, listener.port, hostMatchOf(hostname));
+  if (server !== '') {
+    const message = `HTTPServer ${server} also serves ${textOf(hostname)} on port ${listener.port} and takes precedence, so this route gets no requests there; use another hostname`;
+    return { share: alone, diagnostics: [diagnostic('HostConflict', hosted.origin, fieldOf(hosted), message)] };
+  }
+  if (read.get(ingressPortCell, listener.scheme) !== listener.unit) return { share: alone, diagnostics: [] };
+  const { diagnostics, ...share } = amongIngresses(read, hosted);
+  return { share: { except, ...share }, diagnostics };
+}
+
+function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
+  if (!isStrict(read)) return null;
+  const { route, origin, listener, hostname } = hosted;
+  if (route.spec.hostnames.length === 0 && hostMatchOf(hostname)?.kind !== 'exact') {
+    const message = `a route for ${textOf(hostname)} would get the requests that other namespaces do not match, so it is not served on Gateway ${listener.gateway} with \`tenancy: strict\`; set \`hostnames\``;
+    return diagnostic('HostNotGranted', origin, 'spec.hostnames', message);
+  }
+  const match = hostMatchOf(hostname);
+  const holder = holderAgainst(
+    read,
+    { object: origin, order: seniority(origin, route.createdAt) },
+    areaOf(match) ?? '',
+  );
+  // A Gateway shares its hosts with the routes that it allows.
+  if (holder?.kind === 'Gateway' && `${holder.namespace}/${holder.name}` === listener.gateway) return null;
+  return hostRefusal(read, { object: origin, createdAt: route.createdAt }, match, fieldOf(hosted));
+}
+
+function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'> & Pick<HostVerdict, 'diagnostics'> {
+  const { route, origin, hostname } = hosted;
+  const order = seniority(origin, route.createdAt);
+  const taken = new Map<string, string>();
+  let guard: string | null = null;
+  for (const [member, { id, places, nginx }] of servedMembers(read, hostname === '' ? anyHost : hostname)) {
+    const other = memberOrigin(id);
+    const isOlder = seniority(other, member.slice(0, member.indexOf(' '))) < order;
+    // A younger Ingress of another namespace must not be able to close the route.
+    const counts = isOlder || other.namespace === origin.namespace;
+    if (counts && nginx?.settings.some(({ protects }) => protects) === true) guard ??= id;
+    for (const { key, only } of isOlder ? places : []) {
+      const same = only === undefined ? pathKey(key) : `${pathKey(key)}\n${only}`;
+      if (!taken.has(same)) taken.set(same, id);
+    }
+  }
+  const yielding: number[] = [];
+  const diagnostics: Diagnostic[] = [];
+  for (const [index, match] of taken.size === 0 ? [] : matchesOf(route).matches.entries()) {
+    const winner = taken.get(matchKey(match));
+    if (winner === undefined) continue;
+    yielding.push(index);
+    const message = `${memberTitle(winner)} has the same path of ${textOf(hostname)} and takes precedence; remove the path there to move its requests to this route`;
+    diagnostics.push(diagnostic('PathConflict', origin, match.field, message));
+  }
+  if (guard !== null) {
+    const message = `${memberTitle(guard)} protects all of ${textOf(hostname)} with annotations that only apply to Ingresses, so this route answers 503; use another hostname`;
+    diagnostics.push(diagnostic('ForeignProtection', origin, fieldOf(hosted), message));
+  }
+  return { yielding, closed: guard !== null, diagnostics };
+}
+
+function fieldOf({ route, hostname }: Hosted): string {
+  const index = route.spec.hostnames.indexOf(hostname);
+  return index === -1 ? 'spec.hostnames' : `spec.hostnames[${index}]`;
+}
+
+function textOf(hostname: string): string {
+  return hostname === '' ? 'any host' : hostname;
+}

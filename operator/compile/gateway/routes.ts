@@ -1,0 +1,164 @@
+// Units, findings and facts of an HTTPRoute or GRPCRoute. A route has an owner unit on each port where it is served, with a
+// rule for each listener. The proxy merges the owners of a port (proxy/router/merged-routes.ts), so no unit depends on other
+// routes, and both placements work in the same way.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { openPath } from '#proxy/contract/open-path.ts';
+import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
+import { emit, type Output, sameOutput } from '../emit.ts';
+import type { RouteFacts } from '../gateway-facts.ts';
+import type { CellKind, Reader } from '../graph.ts';
+import { ownerContent } from '../ingress/hosts.ts';
+import { objects, type Parsed } from '../inputs.ts';
+import type { CompiledUnit } from '../result.ts';
+import { seniority } from '../tenancy/areas.ts';
+import { isStrict } from '../tenancy/hosts.ts';
+import { attachmentCell } from './attach.ts';
+import type { AttachedListener, RouteAttachment, ServedListener } from './attachment.ts';
+import { backendIdentity } from './client-certificate.ts';
+import { hostMatchOf } from './hostnames.ts';
+import { claimKeys, olderRoute } from './match-claims.ts';
+import { matchesOf, type RouteObject } from './matches.ts';
+import { type HostShare, hostVerdict } from './route-hosts.ts';
+import { RuleActions } from './rule-actions.ts';
+
+type ParsedRoute = Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>;
+
+interface Compiling {
+  readonly read: Reader;
+  readonly parsed: ParsedRoute;
+  readonly route: RouteObject;
+  readonly actions: RuleActions;
+  readonly diagnostics: Diagnostic[];
+}
+
+const notOurs: Output = { units: [], diagnostics: [] };
+
+/** Key: the route's object key. */
+export const routeCell: CellKind<Output> = {
+  name: 'gateway-route',
+  level: 8,
+  same: sameOutput,
+  compute(key, read) {
+    const parsed = read.get(objects, key) as ParsedRoute | null;
+    if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const route = parsed.object;
+    const attachment = read.get(attachmentCell, key);
+    if (attachment.parents.length === 0) {
+      return attachment.diagnostics.length === 0
+        ? notOurs
+        : { units: [], diagnostics: [...parsed.diagnostics, ...attachment.diagnostics] };
+    }
+    const actions = new RuleActions(read, parsed);
+    const diagnostics = [...parsed.diagnostics, ...attachment.diagnostics, ...matchesOf(route).diagnostics];
+    const compiling = { read, parsed, route, actions, diagnostics };
+    const byUnit = Map.groupBy(attachment.listeners, ({ listener }) => listener.unit);
+    const units = [...byUnit].flatMap(([unit, listeners]) => portUnits(compiling, unit, listeners));
+    const served = units.length === 0 ? [] : [...units, ...actions.units];
+    // Status reports on references even if the route is not served.
+    if (units.length === 0) for (const rule of route.spec.rules.keys()) actions.of(rule, nowhere);
+    diagnostics.push(...actions.diagnostics, ...duplicates(compiling, attachment));
+    return { units: served, diagnostics: distinct(diagnostics), facts: factsOf(compiling, attachment) };
+  },
+};
+
+const nowhere = { scheme: 'http', port: 80, gateway: '' } as const;
+
+function portUnits(compiling: Compiling, unit: string, listeners: readonly AttachedListener[]): CompiledUnit[] {
+  const { read, parsed, route } = compiling;
+  const rules = listeners.flatMap((attached) => listenerRules(compiling, attached));
+  if (rules.length === 0) return [];
+  const { kind, namespace, name, createdAt } = route;
+  const precedence = { rank: 1, createdAt, key: `${namespace}/${name} ${kind}` };
+  const names = rules.map((rule) => rule.unit.name);
+  const content: OwnerContent = { ...ownerContent(unit, precedence, names), merged: true };
+  if (isStrict(read) && listeners[0]?.listener.placement.kind === 'shared') content.keepsHosts = true;
+  const port = unit.slice(unit.lastIndexOf(':') + 1);
+  const audience = unit.split('/')[1];
+  return [emit('owner', `owner/${kind}/${namespace}/${name}/${audience}/${port}`, content, [parsed.source]), ...rules];
+}
+
+/** Hostnames with equal shares have one rule. Usually that is all of them. */
+function listenerRules(compiling: Compiling, { listener, hostnames }: AttachedListener): CompiledUnit[] {
+  const { read, parsed, route } = compiling;
+  const { origin } = parsed.source;
+  if (matchesOf(route).matches.length === 0) return [];
+  const shares = hostnames.flatMap((hostname) => {
+    const { share, diagnostics } = hostVerdict(read, { route, origin, listener, hostname });
+    compiling.diagnostics.push(...diagnostics);
+    return share === null ? [] : [{ hostname, share }];
+  });
+  const groups = Map.groupBy(shares, ({ hostname, share }) => JSON.stringify([hostname === '', share]));
+  return [...groups.values()].flatMap((group, index) => {
+    const share = group[0]?.share;
+    if (share === undefined) return [];
+    const hosts = group.flatMap(({ hostname }) => hostMatchOf(hostname) ?? []);
+    const content: RuleContent = { hosts, ipFilter: null, paths: pathsOf(compiling, listener, share) };
+    if (share.except.length > 0) content.exceptHosts = share.except.flatMap((other) => hostMatchOf(other) ?? []);
+    const name = `rule/${origin.kind}/${origin.namespace}/${origin.name}/${listener.gateway}/${listener.name}`;
+    return [emit('rule', index === 0 ? name : `${name}/${index}`, content, [parsed.source])];
+  });
+}
+
+function pathsOf({ read, route, actions }: Compiling, listener: ServedListener, share: HostShare): PathContent[] {
+  const { scheme, port } = listener;
+  const gateway = backendIdentity(read, listener.gateway);
+  return matchesOf(route).matches.flatMap(({ rule, conditions }, index) => {
+    const path: PathContent = { ...openPath, ...conditions, matchAllHeader: true, matchAllQuery: true };
+    if (share.yielding.includes(index)) path.yields = true;
+    const targets = actions.of(rule, { scheme, port, gateway });
+    return share.closed ? [path] : targets.map((target) => ({ ...path, ...target }));
+  });
+}
+
+/** Matches that an older route has too. */
+function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAttachment): Diagnostic[] {
+  const { origin } = parsed.source;
+  const order = seniority(origin, route.createdAt);
+  const isShared = (unit: string, host: string): boolean =>
+    listeners.some(({ listener, hostnames }) => listener.unit === unit && hostnames.includes(host));
+  return matchesOf(route).matches.flatMap((match) => {
+    for (const key of claimKeys(route, match)) {
+      const winner = olderRoute(read, { key, order }, isShared);
+      if (winner === null) continue;
+      const message = `${winner.kind} ${winner.namespace}/${winner.name} has the same hostname and match and takes precedence, so it gets these requests; remove one of the two matches`;
+      return [diagnostic('PathConflict', origin, match.field, message)];
+    }
+    return [];
+  });
+}
+
+function factsOf({ route, actions }: Compiling, attachment: RouteAttachment): RouteFacts {
+  const parents = attachment.parents.map(({ index, reason, message }) =>
+    reason === 'Accepted' ? { index } : { index, refused: { reason, message } },
+  );
+  const { fault, rules } = route.spec;
+  const { matches, diagnostics } = matchesOf(route);
+  const invalid = actions.problems.filter((problem) => problem.type === 'Accepted');
+  const [first] = [
+    ...[fault, ...rules.map((rule) => rule.fault)].flatMap((message) =>
+      message === null ? [] : [unsupported(message)],
+    ),
+    ...diagnostics.map(({ path, message }) => unsupported(`${path}: ${message}`)),
+    ...invalid.map(({ reason, message }) => ({ reason, message })),
+  ];
+  const isPartlyValid = matches.some(
+    ({ rule }) => rules[rule]?.fault === null && !invalid.some((problem) => problem.rule === rule),
+  );
+  const reference = actions.problems.find((problem) => problem.type === 'ResolvedRefs');
+  return {
+    kind: 'route',
+    parents,
+    ...(first === undefined ? {} : isPartlyValid ? { dropped: first } : { refused: first }),
+    ...(reference === undefined ? {} : { unresolved: { reason: reference.reason, message: reference.message } }),
+  };
+}
+
+function unsupported(message: string) {
+  return { reason: 'UnsupportedValue', message } as const;
+}
+
+/** Several listeners lead to the same findings. */
+function distinct(all: readonly Diagnostic[]): Diagnostic[] {
+  return [...new Map(all.map((one) => [`${one.path} ${one.message}`, one])).values()];
+}
