@@ -7,7 +7,7 @@ import type { CellKind, Reader } from '../graph.ts';
 import { find } from '../inputs.ts';
 import { pairOf } from '../secret-pairs.ts';
 
-export type ClientCertificate =
+type ClientCertificate =
   | { readonly pair: { readonly certBase64: string; readonly keyBase64: string } }
   | { readonly reason: 'InvalidClientCertificateRef' | 'RefNotPermitted'; readonly diagnostic: Diagnostic };
 
