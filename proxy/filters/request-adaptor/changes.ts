@@ -3,6 +3,7 @@
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { replaceRequestBody } from '#proxy/pipeline/whole-body.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
+import { normalPath } from '#proxy/primitives/normal-path.ts';
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
 import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
 import { bytesOfText } from '#proxy/template/bytes.ts';
@@ -88,14 +89,20 @@ function compilePathEdit(spec: NonNullable<RequestChangesSpec['path']>): PathEdi
   };
 }
 
+const dotDot = /\/\.\.(?:\/|$)/;
+
 function prefixEdit(prefix: string, replacement: string): PathEdit {
   const bare = prefix.replace(/\/$/, '');
   const parent = `${bare}/`;
   const bytes = Buffer.byteLength(bare);
   const start = escapePath(replacement).replace(/\/$/, '');
+  const matches = (text: string): boolean => text === bare || text.startsWith(parent);
   return (path) => {
     const text = decodedPathOf(path);
-    return text === bare || text.startsWith(parent) ? rooted(start + rawRest(path, bytes)) : path;
+    if (matches(text) && !dotDot.test(text)) return rooted(start + rawRest(path, bytes));
+    // A router may have matched the normalized path, and `..` must not lead out of the new prefix.
+    const normal = normalPath(text);
+    return normal !== null && matches(normal) ? rooted(start + rawRest(escapePath(normal), bytes)) : path;
   };
 }
 
