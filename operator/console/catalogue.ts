@@ -98,7 +98,7 @@ export class Catalogue {
     const { before = null, after = null } = owners[0] ?? {};
     const common = `${listener} ${object === null ? '' : keyOf(object)}`;
     return rule.content.paths.map((content, index) => {
-      const { methods, redirect, pipeline } = content;
+      const { methods, redirect, pipeline, through = [] } = content;
       const path = pathText(content);
       const title = this.unit(pipeline, 'pipeline')?.content.title ?? null;
       const backend = redirect === undefined ? title : 'redirect to https';
@@ -108,7 +108,7 @@ export class Catalogue {
         rule,
         index,
         listeners,
-        pipelines: runs ? [before, pipeline, after].filter((name) => name !== null) : [],
+        pipelines: runs ? [before, ...through, pipeline, after].filter((name) => name !== null) : [],
         text: `${hosts.join(' ')}${path} ${methods.join(' ')} ${backend ?? '503'} ${common}`.toLowerCase(),
       };
     });

@@ -122,8 +122,8 @@ function shapeOf(context: ViewContext, routes: readonly Route[], focus: string):
       shape.add(listener, routeNode(route));
     }
     // A GlobalFilter's pipelines would be linked to every route, so they only appear when they have the focus.
-    const own = route.rule.content.paths[route.index]?.pipeline;
-    for (const name of route.pipelines.filter((one) => one === own || one === focus)) {
+    const { pipeline: own, through = [] } = route.rule.content.paths[route.index] ?? {};
+    for (const name of route.pipelines.filter((one) => one === own || through.includes(one) || one === focus)) {
       const isNew = !shape.nodes.has(name);
       if (!shape.add(route.row.id, nodeOf(context, name)) || !isNew) continue;
       const filters = context.catalogue.unit(name, 'pipeline')?.content.filters ?? [];

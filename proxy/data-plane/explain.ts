@@ -44,6 +44,7 @@ interface ReadUnit {
 }
 
 type Units = ReadonlyMap<string, ReadUnit>;
+type Slot = PipelineSlot<PipelineContent>;
 type Rule = CompiledRule<PipelineContent>;
 type Router = OwnerRouter<PipelineContent>;
 
@@ -176,7 +177,7 @@ function explained(found: Found): Explanation {
     origins: originsOf(units, owner.name),
     rule: match.rule?.name ?? null,
     path: match.path?.index ?? null,
-    pipeline: slot === null ? null : pipelineOf(units, slot),
+    pipeline: slot === null ? null : pipelineOf(units, slot, match.path?.through ?? []),
     before: owner.content.before,
     after: owner.content.after,
     target: match.path === null ? null : sent.target,
@@ -210,15 +211,20 @@ function answerOf(refusal: ProxyErrorCode | null, pipeline: string | null): stri
   return `${proxyErrors[refusal].status}: ${texts[refusal] ?? refusal}`;
 }
 
-function pipelineOf(units: Units, slot: PipelineSlot<PipelineContent>): ExplainedPipeline {
-  const { filters = [], flow = [] } = slot.current ?? {};
-  const kinds = new Map(filters.map(({ name, kind }) => [name, `${name} (${kind})`]));
-  const pools = filters.flatMap(({ upstreams }) => Object.values(upstreams));
+function pipelineOf(units: Units, slot: Slot, through: readonly Slot[]): ExplainedPipeline {
+  const pools = (slot.current?.filters ?? []).flatMap(({ upstreams }) => Object.values(upstreams));
+  const earlier = through.map(({ name, current }) => `${current?.title ?? name} [${stepsOf(current).join(' → ')}]`);
   return {
     name: slot.name,
-    flow: flow.length === 0 ? [...kinds.values()] : flow.map((node) => stepOf(node, kinds)),
+    flow: [...earlier, ...stepsOf(slot.current)],
     upstreams: pools.map((name) => upstreamOf(units, name)),
   };
+}
+
+function stepsOf(pipeline: PipelineContent | null): string[] {
+  const { filters = [], flow = [] } = pipeline ?? {};
+  const kinds = new Map(filters.map(({ name, kind }) => [name, `${name} (${kind})`]));
+  return flow.length === 0 ? [...kinds.values()] : flow.map((node) => stepOf(node, kinds));
 }
 
 function stepOf({ filter, parallel }: PipelineContent['flow'][number], kinds: ReadonlyMap<string, string>): string {
