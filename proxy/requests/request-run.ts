@@ -213,7 +213,10 @@ export class RequestRun {
       else this.finish();
       return;
     }
-    if (this.stage === 'through' && passed && this.ctx?.answer === this.earlierAnswer) return this.runRoute();
+    if (this.stage === 'through' && passed) {
+      const answer = this.ctx?.answer ?? null;
+      if (answer === null || answer === this.earlierAnswer) return this.runRoute();
+    }
     if (this.after !== null && (passed || this.fallthrough?.pipeline === true)) this.runStage('after', this.after);
     else this.finish();
   }

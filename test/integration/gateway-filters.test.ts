@@ -5,6 +5,8 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Answer, get, post } from '#test/support/answers.ts';
 import { service } from '#test/support/ingress-manifests.ts';
+import { specFor } from '#test/support/login-browser.ts';
+import { LoginServer } from '#test/support/login-server.ts';
 import { manifest, object, pipeline } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
@@ -252,6 +254,25 @@ describe('a Pipeline as ExtensionRef', () => {
     expect([status, headers.has('x-rule'), requestsFor('/login')]).toEqual([401, true, []]);
     expect(await ask('/login', password)).toMatchObject({ status: 200, body: '/login' });
     expect([(await ask('/login-first')).status, (await ask('/login-first', password)).status]).toEqual([401, 302]);
+  });
+
+  it('keeps one OpenID Connect session for all rules', async () => {
+    await using login = await LoginServer.start();
+    const sso = pipeline('sso', [{ name: 'oidc', kind: 'OIDCAdaptor', ...specFor(login) }]);
+    const rules = ['/orders', '/cart', '/callback'].map((path) => rule(path, [using('sso')]));
+    world.put('sso.yaml', manifest(sso, route('sso', rules)));
+    const visit = (target: string, { headers }: Pick<Answer, 'headers'> = { headers: new Map() }) => {
+      const cookies = (headers.get('set-cookie') ?? []).map((cookie) => cookie.split(';')[0]);
+      return world.ask(port, get(target, 'shop.test', 'Accept: text/html', `Cookie: ${cookies.join('; ')}`));
+    };
+    const sent = await world.untilAnswer(
+      'it redirects',
+      () => visit('/orders'),
+      ({ status }) => status === 302,
+    );
+    const { pathname, search } = new URL(await login.logIn(sent.headers.get('location')?.join() ?? ''));
+    const session = await visit(pathname + search, sent);
+    expect([(await visit('/cart', session)).body, (await visit('/cart')).status]).toEqual(['/cart', 302]);
   });
 
   it('is shown by explain', async () => {
