@@ -12,6 +12,7 @@ import type { ServedCertificate } from '#proxy/listeners/tls-contexts.ts';
 interface Held {
   readonly listener: string;
   readonly order: string;
+  readonly isGateway: boolean;
   readonly certificates: readonly string[];
 }
 
@@ -52,7 +53,12 @@ export class Certificates {
     const former = this.withdraw(name);
     const { certificates = [], listener } = content;
     if (certificates.length === 0) return this.forget(former);
-    this.held.set(name, { listener, certificates, order: orderOf(content) });
+    this.held.set(name, {
+      listener,
+      certificates,
+      order: orderOf(content),
+      isGateway: content.serverNames !== undefined,
+    });
     for (const certificate of certificates) {
       this.holders.add(certificate, name);
       this.index(name, certificate);
@@ -107,7 +113,12 @@ export class Certificates {
     const served = this.served.get(certificate);
     if (held === undefined || served === undefined) return;
     const place = String(held.certificates.indexOf(certificate)).padStart(6, '0');
-    this.table(held.listener).add(served.content.names, { certificate, owner, order: `${held.order} ${place}` });
+    this.table(held.listener).add(served.content.names, {
+      certificate,
+      owner,
+      order: `${held.order} ${place}`,
+      isGateway: held.isGateway,
+    });
   }
 }
 

@@ -178,8 +178,8 @@ function readableHosts(content: unknown): RuleContent['hosts'] {
   return parsed.success ? parsed.data : [];
 }
 
-export function hostOwnerOf({ name, ruleNames }: Pick<Router, 'name' | 'ruleNames'>): HostOwner {
+export function hostOwnerOf({ name, ruleNames, content }: Pick<Router, 'name' | 'ruleNames' | 'content'>): HostOwner {
   // `rule/KIND/NAMESPACE/…`. If several Ingresses share a host, it belongs to the first.
   const [, , namespace = ''] = ruleNames[0]?.split('/') ?? [];
-  return { name, namespace };
+  return { name, namespace, isGateway: content.serverNames !== undefined };
 }

@@ -8,6 +8,8 @@ export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
   readonly namespace: string;
+  /** A Gateway. It may have the listener for a host whose certificate is with another Gateway on the same port. */
+  readonly isGateway?: boolean;
 }
 
 /** An owner that uses a certificate, and its precedence among certificates with the same name. */
@@ -16,6 +18,7 @@ interface Use {
   readonly owner: string;
   /** Sort key. */
   readonly order: string;
+  readonly isGateway?: boolean;
 }
 
 export class SniTable {
@@ -61,10 +64,15 @@ export class SniTable {
     const own = (use: Use): boolean => use.owner === owner.name;
     const near = (use: Use): boolean => use.certificate.startsWith(`certificate/${owner.namespace}/`);
     const found = exact?.find(own) ?? wildcard?.find(own) ?? exact?.find(near) ?? wildcard?.find(near);
-    return found?.certificate ?? null;
+    if (found !== undefined || owner.isGateway !== true) return found?.certificate ?? null;
+    return (exact?.find(isOfGateway) ?? wildcard?.find(isOfGateway))?.certificate ?? null;
   }
 
   private placeOf(name: string): [Map<string, Use[]>, string] {
     return name.startsWith('*.') ? [this.wildcard, name.slice(1)] : [this.exact, name];
   }
+}
+
+function isOfGateway({ isGateway }: Use): boolean {
+  return isGateway === true;
 }

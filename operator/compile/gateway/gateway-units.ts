@@ -4,9 +4,10 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { GatewaySpec } from '#operator/resources/gateway/gateway.ts';
+import { defaultFleet } from '#operator/resources/gateway/placement.ts';
 import { emit, type Output, sameOutput, type Source } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
-import type { GatewayFacts, WantedService } from '../gateway-facts.ts';
+import type { GatewayFacts, ListenerFacts, WantedService } from '../gateway-facts.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import { ingressOptions } from '../ingress/options.ts';
@@ -20,6 +21,7 @@ import { classOf } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
 import { type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
 import { certificateName, listenerCertificates } from './listener-certificates.ts';
+import { lostHostname } from './listener-tenancy.ts';
 import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
 
 const nothing: Output = { units: [], diagnostics: [] };
@@ -40,6 +42,7 @@ export const gatewayCell: CellKind<Output> = {
     const counts = new Map(read.get(attachedCell, key));
     const identity = read.get(clientCertificateCell, key);
     const fault = identity !== null && 'reason' in identity ? identity : null;
+    const lost = state.listeners.map((listener, index) => lostHostname(read, parsed, listener, index));
     const facts: GatewayFacts = {
       kind: 'gateway',
       refused: state.refused,
@@ -48,17 +51,22 @@ export const gatewayCell: CellKind<Output> = {
       ownAddresses: state.placement.kind === 'separate',
       service: serviceOf(state, spec),
       insecureFrontend: state.listeners.some(({ clients }) => clients.clientAuth === 'requested'),
-      listeners: state.listeners.map(({ facts: own, served }) => ({
-        ...own,
-        attachedRoutes: counts.get(own.name) ?? 0,
-        unit: own.unresolved?.reason === 'InvalidCertificateRef' ? null : (served?.unit ?? null),
-      })),
+      listeners: state.listeners.map((listener, index) =>
+        factsOf(listener, counts.get(listener.spec.name) ?? 0, lost[index] ?? null),
+      ),
     };
     const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state)];
+    diagnostics.push(...lost.filter((finding) => finding !== null));
     if (fault !== null) diagnostics.push(fault.diagnostic);
     return { units: [], diagnostics, facts };
   },
 };
+
+function factsOf({ facts, served }: ListenerState, attachedRoutes: number, lost: Diagnostic | null): ListenerFacts {
+  const refused = lost === null ? facts.refused : { reason: 'PortUnavailable' as const, message: lost.message };
+  const isServed = refused === undefined && facts.unresolved?.reason !== 'InvalidCertificateRef';
+  return { ...facts, refused, attachedRoutes, unit: isServed ? (served?.unit ?? null) : null };
+}
 
 function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: GatewaySpec): Diagnostic[] {
   const { className, classByName, classless } = read.get(ingressOptions, '');
@@ -117,13 +125,17 @@ const gatewayUnitsCell: CellKind<Output> = {
   level: 7,
   same: sameOutput,
   compute(key, read) {
-    const { object, source } = findGateway(read, key) ?? {};
+    const parsed = findGateway(read, key);
     const state = read.get(gatewayStateCell, key);
-    if (state === null || source === undefined) return nothing;
+    if (state === null || parsed === null) return nothing;
+    const { object, source } = parsed;
     const units = ownPorts(read, state, source);
-    const secure = state.listeners.flatMap(({ served, secrets }) =>
-      served?.scheme === 'https' ? [{ served, secrets }] : [],
-    );
+    const secure = state.listeners.flatMap((listener, index) => {
+      const { served, secrets } = listener;
+      return served?.scheme === 'https' && lostHostname(read, parsed, listener, index) === null
+        ? [{ served, secrets }]
+        : [];
+    });
     for (const [unit, listeners] of Map.groupBy(secure, ({ served }) => served.unit)) {
       const certificates = listeners.flatMap(({ served, secrets }) =>
         listenerCertificates(read, served, secrets, source),
@@ -146,7 +158,10 @@ function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUn
   const units = new Map<number, CompiledUnit>();
   for (const { served, bindPort, clients } of state.listeners) {
     if (served?.placement.kind !== 'separate' || bindPort === null || units.has(bindPort)) continue;
-    const settings = ownPortSettings(read, served.scheme === 'https', clients);
+    const inherited = ownPortSettings(read, served.scheme === 'https', clients);
+    // Another fleet has other peers, which the flags of its proxies name.
+    const settings =
+      served.placement.fleet === defaultFleet ? inherited : { ...inherited, trustedPeers: '', proxyProtocolFrom: '' };
     const content = listenerContent(bindPort, settings, defaultCertificate(state.listeners, served.port));
     units.set(bindPort, emit('listener', served.unit, { ...content, audience: served.placement.fleet }, [source]));
   }

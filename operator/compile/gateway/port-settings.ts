@@ -41,6 +41,7 @@ export function portOfGateways(read: Reader, port: string): { gateway: string; s
     if (object === undefined || object === null || source === undefined) continue;
     const { spec } = object;
     if (classOf(read, spec.gatewayClassName).state !== 'ours' || gatewayRefusal(spec) !== null) continue;
+    if (spec.addresses.some(({ value }) => value !== '')) continue;
     const listener = spec.listeners.find(
       (each) => String(each.port) === port && listenerRefusal(each) === null && conflictOf(each, spec) === null,
     );

@@ -1,0 +1,31 @@
+// With `tenancy: strict`, a shared Gateway must not choose the certificate for a host that another namespace holds, unless
+// the holder is a route that names this Gateway.
+
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { Reader } from '../graph.ts';
+import type { Parsed } from '../inputs.ts';
+import { seniority } from '../tenancy/areas.ts';
+import { holderAgainst } from '../tenancy/holders.ts';
+import { hostRefusal, isStrict } from '../tenancy/hosts.ts';
+import { attachmentCell } from './attach.ts';
+import type { ListenerState } from './gateways.ts';
+import { hostMatchOf } from './hostnames.ts';
+
+/** Null if the listener may serve its certificates. `index`: its position in the spec. */
+export function lostHostname(
+  read: Reader,
+  { object: gateway, source: { origin: object } }: Parsed<'Gateway'>,
+  { served }: ListenerState,
+  index: number,
+): Diagnostic | null {
+  if (!isStrict(read) || served?.placement.kind !== 'shared' || served.hostname === '') return null;
+  // A wildcard claims nothing, so any holder of it or of a wider one counts. No real host has the label `-`.
+  const name = served.hostname.replace('*', '-');
+  const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
+  const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);
+  if (holder === null) return null;
+  if (read.get(attachmentCell, keyOf(holder)).parents.some((parent) => parent.gateway === served.gateway)) return null;
+  const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), `spec.listeners[${index}].hostname`);
+  return found === null ? null : { ...found, message: found.message.replace(name, served.hostname) };
+}

@@ -1,0 +1,97 @@
+// The handshakes of a Gateway's HTTPS listeners: which certificate a client gets, and which clients are admitted.
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { manifest } from '#test/support/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { askTls, testAuthority } from '#test/support/tls.ts';
+import { startWorld, type World } from '#test/support/world.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const servers = testAuthority('servers');
+const clients = testAuthority('clients');
+const ports = { shared: 0, required: 0, fallback: 0 };
+const rest = new AsyncDisposableStack();
+let world: World;
+
+function secret(namespace: string, name: string, ...hosts: string[]): Fields {
+  const { certificate, key } = servers.server(...hosts);
+  const stringData = { 'tls.crt': certificate, 'tls.key': key };
+  return { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name }, stringData };
+}
+
+function gateway(namespace: string, spec: Fields): Fields {
+  const metadata = { namespace, name: 'web' };
+  const whole = { gatewayClassName: 'easegress', ...spec };
+  return { apiVersion: 'gateway.networking.k8s.io/v1', kind: 'Gateway', metadata, spec: whole };
+}
+
+function listener(name: string, port: number, secrets: readonly string[], hostname?: string): Fields {
+  const tls = { certificateRefs: secrets.map((each) => ({ name: each })) };
+  return { name, port, protocol: 'HTTPS', tls, ...(hostname === undefined ? {} : { hostname }) };
+}
+
+beforeAll(async () => {
+  for (const name of ['shared', 'required', 'fallback'] as const) ports[name] = await reservePort();
+  const caCertificateRefs = [{ group: '', kind: 'ConfigMap', name: 'ca' }];
+  const perPort = [
+    { port: ports.shared, tls: {} },
+    { port: ports.fallback, tls: { validation: { caCertificateRefs, mode: 'AllowInsecureFallback' } } },
+  ];
+  const listeners = [
+    listener('any', ports.shared, ['any']),
+    listener('wild', ports.shared, ['wild'], '*.a.test'),
+    listener('exact', ports.shared, ['any', 'exact'], 'shop.b.test'),
+    listener('required', ports.required, ['any']),
+    listener('fallback', ports.fallback, ['any']),
+  ];
+  const objects = manifest(
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata: { namespace: 'a', name: 'ca' }, data: { 'ca.crt': clients.ca } },
+    secret('a', 'any', 'a.test', 'x.a.test'),
+    secret('a', 'wild', '*.a.test'),
+    secret('a', 'exact', '*.b.test'),
+    gateway('a', { listeners, tls: { frontend: { default: { validation: { caCertificateRefs } }, perPort } } }),
+    secret('b', 'any', 'other.test'),
+    gateway('b', { listeners: [listener('any', ports.shared, ['any'])] }),
+  );
+  world = rest.use(await startWorld({ manifests: { 'web.yaml': objects } }));
+});
+
+afterAll(() => rest.disposeAsync());
+
+async function served(servername: string): Promise<string> {
+  return (await askTls({ port: ports.shared, servername })).names;
+}
+
+describe('an HTTPS listener', () => {
+  it.each([
+    ['a.test', 'a.test, x.a.test', 'the listener without a hostname'],
+    ['x.a.test', '*.a.test', 'the most specific listener'],
+    ['shop.b.test', '*.b.test', 'the reference that is valid for it'],
+    ['cart.b.test', 'a.test, x.a.test', 'the default, not of a listener for another host'],
+    ['other.test', 'other.test', 'a second Gateway on the port'],
+  ])('answers %s with %s, the certificate of %s', async (servername, name) => {
+    expect(await served(servername)).toBe(name);
+  });
+
+  it.each([
+    ['required', [true, false, false]],
+    ['fallback', [true, true, true]],
+  ] as const)('on the port %s admits valid, foreign and absent client certificates: %j', async (port, expected) => {
+    const pairs = [clients.client('alice'), servers.client('mallory')];
+    const asks = [...pairs.map(({ certificate, key }) => ({ cert: certificate, key })), {}];
+    const answers = await Promise.all(asks.map((ask) => askTls({ port: ports[port], servername: 'a.test', ...ask })));
+    expect(answers.map(({ text }) => text.startsWith('HTTP/1.1 404'))).toEqual(expected);
+  });
+
+  it('keeps its certificate while the Secret is invalid', async () => {
+    const web = gateway('c', { listeners: [listener('own', ports.shared, ['own'], 'c.test')] });
+    const good = secret('c', 'own', 'c.test');
+    await world.write('c.yaml', manifest(web, good));
+    expect(await served('c.test')).toBe('c.test');
+    await world.write('c.yaml', manifest(web, { ...good, stringData: { 'tls.crt': 'x', 'tls.key': 'x' } }));
+    expect(await served('c.test')).toBe('c.test');
+    await world.remove('c.yaml');
+    expect(await served('c.test')).toBe('a.test, x.a.test');
+  });
+});
