@@ -6,6 +6,7 @@ import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { compilerOptionsOf } from '#operator/settings/compiler.ts';
 import { fleetFields, ingressPortFault } from '#operator/settings/fleet.ts';
 import { functionFields } from '#operator/settings/functions.ts';
+import { gatewayServiceFields } from '#operator/settings/gateway-services.ts';
 import { ingressFields } from '#operator/settings/ingress.ts';
 import { referenceFields } from '#operator/settings/references.ts';
 import { tenancyFields } from '#operator/settings/tenancy.ts';
@@ -40,6 +41,7 @@ export const commandFields = {
   ...functionFields,
   ...ingressFields,
   ...fleetFields,
+  ...gatewayServiceFields,
 };
 
 type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;

@@ -165,7 +165,7 @@ function certificateText({ certificate, url }: Answer): string | null {
   if (fits) return name;
   const { host } = /^https:\/\/(?<host>\[[^\]]*\]|[^/:]*)/.exec(url)?.groups ?? {};
   const served = name === null ? 'a self-signed one' : name;
-  return `there is no certificate for ${host}, so clients get ${served} and reject it; add one to \`tls\` of the Ingress, or in \`certificateRefs\` of the HTTPServer`;
+  return `there is no certificate for ${host}, so clients get ${served} and reject it; add one to \`tls\` of the Ingress, or in \`certificateRefs\` of the HTTPServer or Gateway`;
 }
 
 function someOf(all: readonly string[]): readonly string[] {

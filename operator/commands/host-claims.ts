@@ -13,7 +13,17 @@ import type { Input } from './read-input.ts';
 const most = 20;
 
 /** The kinds that claimsByObject() reads. */
-export const claimingKinds = ['FunctionSpec', 'HTTPServer', 'Ingress', 'IngressClass', 'KnativeIngress'];
+export const claimingKinds = [
+  'FunctionSpec',
+  'Gateway',
+  'GatewayClass',
+  'GRPCRoute',
+  'HTTPRoute',
+  'HTTPServer',
+  'Ingress',
+  'IngressClass',
+  'KnativeIngress',
+];
 
 interface Claim {
   readonly object: RawObject;
@@ -67,6 +77,10 @@ function listenersByOrigin(units: Judgement['units']): Map<string, Set<string>> 
 function hostsOf({ kind, spec }: RawObject): string[] {
   if (kind === 'FunctionSpec') {
     const hosts = mappings([spec['route']]).flatMap((route) => route['hosts']);
+    return hosts.filter((host) => typeof host === 'string').map(hostName);
+  }
+  if (kind === 'Gateway' || kind === 'HTTPRoute' || kind === 'GRPCRoute') {
+    const hosts = [spec['hostnames'], mappings(spec['listeners']).map(({ hostname }) => hostname)].flat();
     return hosts.filter((host) => typeof host === 'string').map(hostName);
   }
   if (kind === 'KnativeIngress') {

@@ -9,6 +9,7 @@ import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
 import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { whyNotOurGatewayApi } from './gateway-api-owners.ts';
 
 /** Text to follow the object's name; null if the object is ours, or belongs to no gateway and has a finding. */
 export type WhyNotOurs = (object: RawObject) => string | null;
@@ -48,11 +49,13 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
     return ingress.classless ? null : `it names no class, and no IngressClass is the default one; ${right}`;
   };
 
+  const ofGatewayApi = whyNotOurGatewayApi(objects, ingress);
+
   return (object) => {
     if (hasNginxClass(object, ingress.nginx)) return null;
     if (object.kind === 'Ingress') return ofIngress(object);
     if (object.kind === 'KnativeIngress') return ofKnative(object, ingress.knativeClass);
-    if (!hasClass(object.kind)) return null;
+    if (!hasClass(object.kind)) return ofGatewayApi(object);
     const className = classNameOf(object.spec);
     return className === served
       ? null

@@ -1,11 +1,14 @@
 // Collects each object's status from one of three sources: the status stored in a cluster, an operator's debug page, or
 // a compile of files without any proxy.
 
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
+import { resourceKindsByName } from '#operator/resources/index.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { z } from 'zod';
 import { type ConditionRow, conditionRow, type OperatorPages } from './read-debug.ts';
+import { gatewayApiRow } from './gateway-api-rows.ts';
 import type { Judgement } from './judge.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { whyNotOurs } from './not-ours.ts';
@@ -13,7 +16,7 @@ import type { Input } from './read-input.ts';
 
 export interface ObjectRow extends ObjectKey {
   readonly conditions: readonly ConditionRow[];
-  /** The published addresses of an Ingress, or the URL of a function. */
+  /** The published addresses of an Ingress or Gateway, or the URL of a function. */
   readonly addresses: readonly string[];
   /** Errors and warnings that the conditions do not name. */
   readonly findings: readonly Pick<PlacedFinding, 'severity' | 'code' | 'path' | 'message'>[];
@@ -65,6 +68,7 @@ export function rowsOfOperator({ statuses }: OperatorPages): ObjectRow[] {
 /** Conditions as they stand in the objects; what an Ingress has instead is judged here. */
 export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[] {
   const why = reasons(input);
+  const { controller } = input.compiler.ingress ?? ingressOfFiles;
   return input.objects.flatMap((object): ObjectRow[] => {
     const key = keyOf(object);
     const observed = input.observed.get(key);
@@ -86,6 +90,10 @@ export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[
       const conditions = [...about, ...ready.map((one) => ({ ...one, type: 'Programmed', observedGeneration }))];
       const outdated = observedGeneration !== generation;
       return [{ kind, namespace, name, conditions, addresses: [], findings, outdated, notOurs }];
+    }
+    if (resourceKindsByName.get(kind)?.status === 'gateway' && notOurs === null) {
+      const stored = gatewayApiRow(judged, observed.status, { controller, generation });
+      return [{ kind, namespace, name, ...stored, findings, notOurs }];
     }
     const conditions = notOurs === null ? conditionsOf(observed, input.className) : [];
     const outdated =

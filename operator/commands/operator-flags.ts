@@ -40,6 +40,7 @@ const taken = [
   '--function-runtimes',
   '--function-service-accounts',
   '--gateway-api',
+  '--gateway-services',
   '--ingress-class',
   '--ingress-controller',
   '--ingress-ports',

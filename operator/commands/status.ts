@@ -161,7 +161,7 @@ function proxyCells({ proxy, identity, build, operator, version, state, requests
 
 /** Conditions that are not as they should be, and findings that they do not name. */
 function furtherLines({ kind, namespace, name, conditions, findings, outdated, notOurs }: ObjectRow): string[] {
-  const title = `${kind} ${namespace}/${name}`;
+  const title = `${kind} ${namespace === '' ? name : `${namespace}/${name}`}`;
   // `Ready` of a function repeats the message of the condition that it summarises.
   const first = conditions.filter(({ message }, at) => conditions.findIndex((one) => one.message === message) === at);
   const told = first.filter(({ message }) => message !== '').map(({ type, message }) => `${type}: ${message}`);

@@ -70,7 +70,7 @@ function certificateSteps({ certificate }: ListenerAnswer, owner: string): Step[
   const { name, fits } = certificate;
   if (fits) return [{ layer: 'certificate', unit: name ?? '', isOk: true, text: 'A certificate covers the host.' }];
   const text =
-    'No certificate covers the host, so clients reject the connection. Add one to `tls` of the Ingress, or to `certificateRefs` of the HTTPServer.';
+    'No certificate covers the host, so clients reject the connection. Add one to `tls` of the Ingress, or to `certificateRefs` of the HTTPServer or Gateway.';
   return [{ layer: 'certificate', unit: '', of: owner, isOk: false, text }];
 }
 

@@ -45,8 +45,8 @@ export function CertificatesView() {
           ) : (
             <Empty title={query.q === '' ? 'There are no certificates yet' : 'No certificate matches'}>
               <p>
-                Name a TLS Secret in <code>tls</code> of an Ingress, or in <code>certificateRefs</code> of an
-                HTTPServer.
+                Name a TLS Secret in <code>tls</code> of an Ingress, or in <code>certificateRefs</code> of an HTTPServer
+                or Gateway.
               </p>
             </Empty>
           )

@@ -59,7 +59,7 @@ export function ObjectsView({ overview }: { readonly overview: Overview | null }
             <Empty title="There are no objects yet">
               <p>
                 {overview?.mode === 'cluster'
-                  ? 'Create an Ingress or an HTTPServer. You only see the objects that you may read.'
+                  ? 'Create an Ingress, an HTTPRoute or an HTTPServer. You only see the objects that you may read.'
                   : 'Put a manifest into the folder that the gateway reads. It appears here at once.'}
               </p>
             </Empty>

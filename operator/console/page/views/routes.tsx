@@ -22,7 +22,7 @@ export function RoutesView() {
           ) : query.q === '' ? (
             <Empty title="There are no routes yet">
               <p>
-                Routes come from HTTPServers, Ingresses and functions. If you have one,{' '}
+                Routes come from HTTPServers, Ingresses, HTTPRoutes, GRPCRoutes and functions. If you have one,{' '}
                 <a href={linkTo('objects')}>check its findings</a>.
               </p>
             </Empty>

@@ -157,7 +157,7 @@ function NoRoutes({ overview }: { readonly overview: Overview | null }) {
           <pre>{firstRoute}</pre>
         </>
       ) : (
-        <p>Create an Ingress or an HTTPServer. You only see the routes of objects that you may read.</p>
+        <p>Create an Ingress, an HTTPRoute or an HTTPServer. You only see the routes of objects that you may read.</p>
       )}
     </Empty>
   );

@@ -1,0 +1,60 @@
+// Explains which objects of the Gateway API are left to another controller, and why. Called by not-ours.ts.
+
+import { gatewayGroup, parentRefSchema } from '#operator/resources/gateway/shared.ts';
+import { readableEntries } from '#operator/resources/gateway/read-strictly.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+
+export interface Ours {
+  readonly controller: string;
+  readonly className: string;
+  /** A class of our name needs no object. */
+  readonly classByName: boolean;
+  /** If it names any, GatewayClasses are not read. */
+  readonly namespaces: readonly string[];
+}
+
+/** The result is null for other kinds, for our objects, and for routes whose Gateway is missing: those have a finding. */
+export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): (object: RawObject) => string | null {
+  const parents = new Map(
+    objects.filter(({ kind }) => kind === 'GatewayClass' || kind === 'Gateway').map((one) => [keyOf(one), one]),
+  );
+  const ofClass = ({ name, spec }: RawObject): string | null =>
+    spec['controllerName'] === ours.controller
+      ? null
+      : `GatewayClass ${name} belongs to the controller ${quoted(spec['controllerName'])}`;
+
+  const ofGateway = ({ spec }: RawObject): string | null => {
+    const { gatewayClassName: name } = spec;
+    if (typeof name !== 'string') return null;
+    const stated = parents.get(`GatewayClass//${name}`);
+    if (stated !== undefined) return ofClass(stated);
+    // The chart's further classes have such names.
+    if (ours.namespaces.length > 0)
+      return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quoted(name)}`;
+    return ours.classByName && name === ours.className ? null : `there is no GatewayClass ${quoted(name)}`;
+  };
+
+  const ofRoute = ({ namespace: own, spec }: RawObject): string | null => {
+    const reasons = readableEntries(parentRefSchema, spec['parentRefs']).map(
+      ({ group, kind, namespace = own, name }) => {
+        if (group !== gatewayGroup || kind !== 'Gateway') return `its parent is a ${kind}`;
+        const gateway = parents.get(`Gateway/${namespace}/${name}`);
+        const reason = gateway === undefined ? null : ofGateway(gateway);
+        return reason === null ? null : `its parent is Gateway ${namespace}/${name}, and ${reason}`;
+      },
+    );
+    if (reasons.includes(null)) return null;
+    return `${reasons[0] ?? 'it has no valid parent'}; name a Gateway of the class ${ours.className} in \`parentRefs\` to have it served here`;
+  };
+
+  return (object) => {
+    if (object.kind === 'GatewayClass') return ofClass(object);
+    if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') return ofRoute(object);
+    const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
+    return reason === null ? null : `${reason}; set \`gatewayClassName: ${ours.className}\` to have it served here`;
+  };
+}
+
+function quoted(value: unknown): string {
+  return JSON.stringify(value ?? '').slice(0, 80);
+}

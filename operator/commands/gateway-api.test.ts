@@ -1,0 +1,79 @@
+import { describe, expect, it } from 'vitest';
+import { explain } from '#proxy/data-plane/explain.ts';
+import { service } from '#test/support/ingress-manifests.ts';
+import { runCommand } from '#test/support/run-command.ts';
+import { explainCommand } from './explain.ts';
+import { gatewayApiRow } from './gateway-api-rows.ts';
+import { statusCommand } from './status.ts';
+import { validate } from './validate.ts';
+
+const object = (kind: string, name: string, spec: object) => ({
+  apiVersion: 'gateway.networking.k8s.io/v1',
+  kind,
+  metadata: { name },
+  spec,
+});
+const gateway = (name: string, gatewayClassName: string) =>
+  object('Gateway', name, { gatewayClassName, listeners: [{ name: 'http', protocol: 'HTTP', port: 8080 }] });
+const route = (name: string, parent: string, backend = 'web') =>
+  object('HTTPRoute', name, {
+    parentRefs: [{ name: parent }],
+    hostnames: [`${name}.test`],
+    rules: [{ backendRefs: [{ name: backend, port: 80 }] }],
+  });
+
+const usual = [
+  ...service('web', 1),
+  object('GatewayClass', 'other', { controllerName: 'example.com/other' }),
+  gateway('ours', 'easegress'),
+  gateway('theirs', 'other'),
+  { ...route('shop', 'ours'), apiVersion: 'gateway.networking.k8s.io/v1beta1' },
+  route('foreign', 'theirs', 'missing'),
+];
+const textOf = (more: readonly object[]): string =>
+  [...usual, ...more].map((document) => JSON.stringify(document)).join('\n---\n');
+const run = (command: Parameters<typeof runCommand>[0], ...more: object[]) =>
+  runCommand(command, ['-f', '-'], textOf(more));
+const explained = (url: string, ...more: object[]) =>
+  run((argv, terminal) => explainCommand([url, ...argv], terminal, explain), ...more);
+
+const leftAlone =
+  'not served here: its parent is Gateway default/theirs, and GatewayClass other belongs to the controller "example.com/other"';
+
+describe('commands and the Gateway API', () => {
+  it('validate has no findings for the objects of another controller, and says whose they are', async () => {
+    const { code, out } = await run(validate);
+    expect([code, out]).toEqual([0, expect.stringContaining('0 errors, 0 warnings')]);
+    expect(out).toContain(leftAlone);
+  });
+
+  it('status shows the reasons of the specification', async () => {
+    expect((await run(statusCommand)).code).toBe(0);
+    const { code, out } = await run(statusCommand, route('broken', 'ours', 'missing'));
+    expect(code).toBe(1);
+    expect(out).toMatch(/HTTPRoute +default\/shop +True +True/);
+    expect(out).toMatch(/HTTPRoute +default\/broken +True +False BackendNotFound/);
+    expect(out).toMatch(/HTTPRoute +default\/foreign +- +-/);
+    expect(out).toContain('GatewayClass other: not served here');
+  });
+
+  it('explain follows a route, and says why another is not served', async () => {
+    const { code, out } = await explained('shop.test/');
+    expect([code, out]).toEqual([0, expect.stringContaining('HTTPRoute default/shop')]);
+    expect((await explained('foreign.test/')).out).toContain(leftAlone);
+    expect((await explained('lost.test/', route('lost', 'ourz'))).out).toContain('default/ourz');
+  });
+
+  it('status of a cluster shows the worst of our entries', () => {
+    const entry = (controllerName: string, status: string, reason: string) => ({
+      controllerName,
+      conditions: [{ type: 'Accepted', status, reason, observedGeneration: 1 }],
+    });
+    const parents = [entry('them', 'False', 'Theirs'), entry('us', 'True', 'Accepted'), entry('us', 'False', 'Ours')];
+    const row = (status: object, generation = 1) =>
+      gatewayApiRow({ conditions: [] }, status, { controller: 'us', generation });
+    expect(row({ parents })).toMatchObject({ conditions: [{ reason: 'Ours' }], outdated: false });
+    expect([row({ parents }, 2).outdated, row({}).outdated]).toEqual([true, false]);
+    expect(row({ ...parents[1], addresses: [{ value: '192.0.2.1' }] }).addresses).toEqual(['192.0.2.1']);
+  });
+});
