@@ -21,6 +21,8 @@ export interface Request extends Pick<Question, 'method' | 'headers' | 'ip'> {
   readonly place: Place;
   /** What the proxy adds to all ports. The place may name a port with or without it. */
   readonly portOffset?: number;
+  /** From public-ports.ts. The place may name either port. */
+  readonly publicPorts?: ReadonlyMap<number, number>;
 }
 
 export interface ListenerAnswer extends Explanation {
@@ -35,14 +37,16 @@ export function askListeners(
   request: Request,
   explain: Explain,
 ): ListenerAnswer[] {
-  const { place, method, headers, ip, portOffset = 0 } = request;
+  const { place, method, headers, ip, portOffset = 0, publicPorts } = request;
   const listeners = [...units.values()].filter((unit) => unit.kind === 'listener');
-  const at = (port: number | null): Unit<'listener'>[] => listeners.filter((unit) => suits(unit, { ...place, port }));
+  const publicOf = (unit: Unit<'listener'>): number => publicPorts?.get(portOf(unit)) ?? portOf(unit);
+  const at = (port: number | null): Unit<'listener'>[] =>
+    listeners.filter((unit) => suits(unit, { ...place, port: port === publicOf(unit) ? null : port }));
   const bound = at(place.port === null ? null : place.port - portOffset);
   const stated = statedHost(request);
   const others = headers.filter(([name]) => name.toLowerCase() !== 'host');
   const answers = (bound.length > 0 ? bound : at(place.port)).toSorted(byPort).map((listener): ListenerAnswer => {
-    const port = place.port ?? portOf(listener) + portOffset;
+    const port = place.port ?? publicOf(listener) + portOffset;
     const { protocol: scheme } = listener.content;
     const authority = stated ?? (port === (scheme === 'https' ? 443 : 80) ? place.host : `${place.host}:${port}`);
     const { target } = place;

@@ -25,6 +25,7 @@ import { claimsOf, hostsOfListener } from './host-claims.ts';
 import { judge } from './judge.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from './print.ts';
+import { publicPortsOf } from './public-ports.ts';
 import { debugAddresses, readStates } from './read-debug.ts';
 import { readInput } from './read-input.ts';
 import { stateLines } from './state-lines.ts';
@@ -60,7 +61,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const judged = judge({ ...input, judged: new Set(input.keys) }, terminal.now);
   const { units, findings } = judged;
   const all = new Map([...units].map(([name, { unit }]) => [name, unit]));
-  const request = { place, method, headers, ip };
+  const request = { place, method, headers, ip, publicPorts: publicPortsOf(input.objects, input.compiler) };
   const shown = askListeners(all, request, explain).map((answer): Answer => ({
     ...answer,
     hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],

@@ -1,8 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { explain } from '#proxy/data-plane/explain.ts';
+import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
+import {
+  gatewayServiceName,
+  managedByLabel,
+  managedByOperator,
+  placementAnnotation,
+} from '#operator/resources/gateway/placement.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
+import { askListeners } from './explain-request.ts';
 import { explainCommand } from './explain.ts';
+import { publicPortsOf } from './public-ports.ts';
 import { gatewayApiRow } from './gateway-api-rows.ts';
 import { statusCommand } from './status.ts';
 import { validate } from './validate.ts';
@@ -62,6 +72,31 @@ describe('commands and the Gateway API', () => {
     expect([code, out]).toEqual([0, expect.stringContaining('HTTPRoute default/shop')]);
     expect((await explained('foreign.test/')).out).toContain(leftAlone);
     expect((await explained('lost.test/', route('lost', 'ourz'))).out).toContain('default/ourz');
+  });
+
+  it("explain finds a Gateway with its own address by its listener's port", () => {
+    const raw = (kind: string, name: string, spec: object, more = {}): RawObject => {
+      const marks = { createdAt: '', generation: 1, labels: {}, annotations: {}, location: '', imported: false };
+      return { kind, namespace: 'default', name, spec: { ...spec }, ...marks, ...more };
+    };
+    const separate = { namespace: '', annotations: { [placementAnnotation]: 'separate' } };
+    const managed = { namespace: 'system', labels: { [managedByLabel]: managedByOperator } };
+    const objects = [
+      raw('GatewayClass', 'own', { controllerName: 'megaease.com/ingress-controller' }, separate),
+      raw('Gateway', 'own', gateway('own', 'own').spec),
+      raw('HTTPRoute', 'shop', route('shop', 'own').spec),
+      raw('Service', gatewayServiceName('default', 'own'), { ports: [{ port: 8080, targetPort: 20_000 }] }, managed),
+    ];
+    const fleet = { ports: [], defaultCertificate: null, selfMade: false };
+    const options: CompilerOptions = { portMode: 'fleet', fleet, gateways: { servicesIn: 'system' } };
+    const units = new Map(compile(objects, options).upserts.map(({ unit }) => [unit.name, unit]));
+    const request = { method: 'GET', headers: [], ip: '127.0.0.1', publicPorts: publicPortsOf(objects, options) };
+    for (const port of [null, 8080]) {
+      const place = { host: 'shop.test', port, scheme: null, target: '/' };
+      expect(askListeners(units, { ...request, place }, explain)).toMatchObject([
+        { url: 'http://shop.test:8080/', listener: 'listener/default/*:20000', owner: expect.stringContaining('shop') },
+      ]);
+    }
   });
 
   it('status of a cluster shows the worst of our entries', () => {

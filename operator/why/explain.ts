@@ -15,6 +15,7 @@ import {
   type Request,
 } from '#operator/commands/explain-request.ts';
 import { claimingKinds, claimsByObject } from '#operator/commands/host-claims.ts';
+import { publicPortsOf } from '#operator/commands/public-ports.ts';
 import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
@@ -43,7 +44,8 @@ export async function explainWhy(kit: WhyKit, question: WhyQuestion): Promise<Wh
   const units = kit.compiler.units();
   const all = new Map<string, AnyUnit>();
   for (const [name, { unit }] of units) all.set(name, unit);
-  const answers = askListeners(all, { ...request, portOffset: kit.portOffset ?? 0 }, explain);
+  const publicPorts = publicPortsOf(kit.store.list('Service'), kit.compiling);
+  const answers = askListeners(all, { ...request, publicPorts, portOffset: kit.portOffset ?? 0 }, explain);
   const isClaimed = answers.some(({ owner }) => owner !== null);
   return {
     method: request.method,

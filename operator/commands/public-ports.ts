@@ -1,0 +1,17 @@
+// A Gateway with an address of its own listens on ports that the leader allocates. Users know the ports of its Service.
+
+import type { CompilerOptions } from '#operator/compile/compile.ts';
+import { isGatewayService } from '#operator/resources/gateway/placement.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { serviceSchema } from '#operator/resources/service.ts';
+
+/** The port that clients use, by the port on the proxies. */
+export function publicPortsOf(
+  objects: readonly RawObject[],
+  { gateways }: CompilerOptions,
+): ReadonlyMap<number, number> {
+  const ports = objects
+    .filter((one) => one.kind === 'Service' && one.namespace === gateways?.servicesIn && isGatewayService(one))
+    .flatMap(({ spec }) => serviceSchema.safeParse(spec).data?.ports ?? []);
+  return new Map(ports.flatMap(({ port, targetPort }) => (typeof targetPort === 'number' ? [[targetPort, port]] : [])));
+}
