@@ -11,7 +11,7 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { AckState, SessionAcks } from '#operator/status/acks.ts';
 import { createStatusTable, type StatusChange, type StatusTable } from '#operator/status/status.ts';
 import type { PublishedAddress } from '#operator/status/writing/addresses.ts';
-import { presentConditions } from '#operator/status/writing/status-body.ts';
+import { storedConditions } from '#operator/status/writing/status-body.ts';
 import { StatusWriter } from '#operator/status/writing/status-writer.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import { logTo } from '#proxy/process/log.ts';
@@ -36,6 +36,8 @@ export class WriterWorld implements Disposable {
   /** Writes succeed but are lost, as after restoring a backup. */
   forgets = false;
   addresses: readonly PublishedAddress[] = [{ ip: '203.0.113.7' }];
+  /** The annotation of the Gateway API's CRDs. Null = reading them is forbidden. */
+  bundleVersion: string | null = 'v1.6.3';
   /** False: the proxies run what they ran before. */
   acknowledging = true;
   proxies = 1;
@@ -69,8 +71,9 @@ export class WriterWorld implements Disposable {
     });
     for (const object of objects) this.store(object);
     for (const [key, status] of Object.entries(before)) this.overwrite(key, status, ['easegress/easegress']);
+    const controllerName = ingressOfFiles.controller;
     const conditions = (key: string) =>
-      presentConditions(key.slice(0, key.indexOf('/')), 'easegress', this.stored.get(key)?.status ?? {});
+      storedConditions(key, this.statusOf(key), { className: 'easegress', controllerName });
     this.statuses = createStatusTable(() => 0, conditions);
     const leadership: Leadership = {
       leading: true,
@@ -95,6 +98,7 @@ export class WriterWorld implements Disposable {
       },
       addresses,
       className: 'easegress',
+      gatewayApi: { controllerName },
       instance: 'operator-1',
       fleetKnown: () => this.fleetKnown,
       clock: this.clock,
@@ -192,8 +196,16 @@ export class WriterWorld implements Disposable {
     this.overwrite(key, status, managers);
   }
 
+  private async crd(): Promise<unknown> {
+    // A test sets the version after the constructor has returned.
+    await Promise.resolve();
+    if (this.bundleVersion === null) throw new ApiError(403, {});
+    return { metadata: { annotations: { 'gateway.networking.k8s.io/bundle-version': this.bundleVersion } } };
+  }
+
   /** Like the API server: assigns a new version, and reports it to the watch at once. */
   private answer({ path, body }: ApiRequest): Promise<unknown> {
+    if (path.includes('/customresourcedefinitions/')) return this.crd();
     const refusal = this.refusals.shift();
     if (refusal !== undefined) return Promise.reject(refusal);
     const sent = { path, body: body as Sent['body'] };

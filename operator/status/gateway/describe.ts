@@ -131,8 +131,11 @@ function gatewayProgrammed(
   const [first] = valid;
   if (first === undefined) return notServed('None of the listeners can be served.', input.generation);
   if (facts.unserved !== undefined) return unless(facts.unserved, 'Programmed', input.generation);
-  // The Gateway's own units include its certificates.
-  const pending = [...valid, running(input.units, input)].find(({ status }) => status === 'Unknown');
+  // Its units besides the ports carry the certificates.
+  const ports = new Set(facts.listeners.map(({ unit }) => unit));
+  const own = running(new Map([...input.units].filter(([unit]) => !ports.has(unit))), input);
+  if (own.status === 'False' && own.reason !== conditionReasons.noProxy) return own;
+  const pending = [...valid, own].find(({ status }) => status === 'Unknown');
   return pending ?? valid.find(({ status }) => status === 'True') ?? first;
 }
 
@@ -184,6 +187,12 @@ export function describePolicy(facts: PolicyFacts, ancestors: readonly Mapping[]
     unless(facts.unresolved, 'ResolvedRefs', generation),
   ];
   return { conditions, gatewayApi: { kind: 'ancestors', entries: ancestors.map((ref) => ({ ref, conditions })) } };
+}
+
+/** An object that is not ours is neither accepted nor refused. */
+export function describeForeign(generation: number): Pick<Description, 'conditions'> {
+  const fault = { reason: conditionReasons.unused, message: 'It does not belong to a GatewayClass of this gateway.' };
+  return { conditions: [unless(fault, 'Programmed', generation)] };
 }
 
 function notServed(message: string, generation: number): Condition {

@@ -6,7 +6,14 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ConditionInput } from '#operator/status/conditions.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import { Ancestors } from './ancestors.ts';
-import { describeClass, describeGateway, describePolicy, describeRoute, type Description } from './describe.ts';
+import {
+  describeClass,
+  describeForeign,
+  describeGateway,
+  describePolicy,
+  describeRoute,
+  type Description,
+} from './describe.ts';
 import { gatewayApiKinds, listOf } from './values.ts';
 
 export class FactsIndex {
@@ -46,10 +53,13 @@ export class FactsIndex {
     return this.gateways.get(unit) ?? [];
   }
 
-  /** Null if the object is of another kind or not ours. */
-  describe(key: string, input: ConditionInput): Description | null {
+  /** Null = the usual conditions: the object is of another kind, or too broken to tell whose it is. */
+  describe(key: string, input: ConditionInput): Description | Pick<Description, 'conditions'> | null {
     const facts = this.facts.get(key);
-    if (facts === undefined) return null;
+    if (facts === undefined) {
+      const foreign = this.objects.has(key) && input.diagnostics.every(({ severity }) => severity !== 'error');
+      return foreign ? describeForeign(input.generation) : null;
+    }
     switch (facts.kind) {
       case 'class':
         return describeClass(facts, input.generation);

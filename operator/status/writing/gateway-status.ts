@@ -64,7 +64,7 @@ export function gatewayApiWrite(
 ): GatewayApiWrite | null {
   const { gatewayApi: details, conditions, object } = status;
   const stored = { present, now: kit.now };
-  if (details?.kind === 'gateway') return gatewayWrite(status, details, stored, kit);
+  if (details?.kind === 'gateway') return gatewayWrite(status, details, { ...stored, owned }, kit);
   if (details?.kind === 'class') {
     const generation = conditions[0]?.observedGeneration ?? 0;
     const verdict = kit.bundle === undefined ? 'unknown' : kit.bundle.verdict;
@@ -85,11 +85,11 @@ export function gatewayApiWrite(
 function gatewayWrite(
   { object, conditions }: ObjectStatus,
   details: GatewayDetails,
-  stored: Stored,
+  stored: Stored & { readonly owned: boolean },
   kit: GatewayApiKit,
 ): GatewayApiWrite | null {
   const key = keyOf(object);
-  const before = listOf(stored.present['addresses']);
+  const before = stored.owned ? listOf(stored.present['addresses']) : [];
   const known = details.ownAddresses ? (kit.ownAddresses?.addressesOf(key) ?? []) : kit.sharedAddresses;
   const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
   // As on an Ingress, the shared address stays while it is unknown: without any, external-dns deletes the hosts.

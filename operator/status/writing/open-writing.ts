@@ -10,14 +10,12 @@ import { ingressController } from '#operator/resources/ingress-class.ts';
 import { hasNginxClass } from '#operator/resources/nginx-class.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Condition } from '#operator/status/conditions.ts';
-import { programmedHolder } from '#operator/status/gateway/body.ts';
-import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
 import type { StatusTable } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { addressSource, type AddressSource, type PublishSettings } from './address-source.ts';
 import type { GatewayAddresses } from './gateway-status.ts';
-import { presentConditions, readConditions } from './status-body.ts';
+import { storedConditions } from './status-body.ts';
 import { StatusWriter, type ObservedObjects } from './status-writer.ts';
 
 export interface WritingSettings extends PublishSettings {
@@ -65,12 +63,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
   return {
     wallClock,
     addresses,
-    stored(key) {
-      const kind = key.slice(0, key.indexOf('/'));
-      const status = source.observed(key)?.status ?? {};
-      if (gatewayApiKinds.has(kind)) return readConditions(programmedHolder(status, controllerName));
-      return presentConditions(kind, className, status);
-    },
+    stored: (key) => storedConditions(key, source.observed(key)?.status ?? {}, { className, controllerName }),
     start: (statuses, store) =>
       new StatusWriter({
         ...kit,

@@ -13,6 +13,8 @@
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
+import { programmedHolder } from '#operator/status/gateway/body.ts';
+import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
 import type { PublishedAddress } from './addresses.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
@@ -103,7 +105,19 @@ export function presentConditions(kind: string, className: string, status: Mappi
   return readConditions(entry);
 }
 
-export function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
+/** Like presentConditions(), for an object of any kind. */
+export function storedConditions(
+  key: string,
+  status: Mapping,
+  { className, controllerName }: { readonly className: string; readonly controllerName: string },
+): readonly Condition[] {
+  const kind = key.slice(0, key.indexOf('/'));
+  return gatewayApiKinds.has(kind)
+    ? readConditions(programmedHolder(status, controllerName))
+    : presentConditions(kind, className, status);
+}
+
+function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
   return listOf(entry?.['conditions']).flatMap((each) => {
     const { type, status: value, observedGeneration } = each;
     if (typeof type !== 'string' || !typeNames.has(type) || !statuses.has(value)) return [];
