@@ -365,7 +365,7 @@ export const diagnosticCodes = {
     severity: 'warning',
     title: 'Path is used twice',
     cause:
-      'An older Ingress, or an earlier path of the same one, has the same host, path and type. That one is served.',
+      'An older Ingress or route, or an earlier path of the same one, has the same host and match. That one is served.',
     remedy: 'Keep the path only where it is meant to be served.',
   },
   AllPathsTaken: {

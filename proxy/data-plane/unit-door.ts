@@ -44,9 +44,9 @@ export function rejectionOf(unit: Named, error: unknown): Rejection {
   return reject(unit, 'BuildFailed', '', error instanceof Error ? error.message : String(error));
 }
 
-/** The name of a rule unit ends with its index in `rules` of the object (contract/units.ts). */
+/** The name of a rule unit ends with its index in `rules` of the object (contract/units.ts), but not for routes. */
 function pathInObject(unit: string, path: string): string {
-  const index = /^rule\/.*\/(\d+)$/.exec(unit)?.[1];
+  const index = /^rule\/(?!(?:HTTP|GRPC)Route\/).*\/(\d+)$/.exec(unit)?.[1];
   return index === undefined ? path : `spec.rules[${index}].${path}`;
 }
 

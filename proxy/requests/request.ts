@@ -68,16 +68,16 @@ function serve(
   const solver = isAcmeChallenge(target) ? listener.hosts.chooseSolver(head.authority) : null;
   const solved = solver !== null && solver.route(head, run.realIp, match) !== 'NoRoute';
   const owner = solved ? solver : listener.hosts.choose(head.authority);
-  if (!solved && owner !== null && isVerifiedForOthers(exchange.peer.tls, owner.content.tls?.clients?.id)) {
+  const refusal = solved ? solver.route(head, run.realIp, match) : listener.hosts.route(owner, head, run.realIp, match);
+  const winner = match.owner;
+  if (winner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
+  if (!solved && isVerifiedForOthers(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
     return run.refuse(
       'Misdirected',
       undefined,
       'the connection has other settings for client certificates than the host',
     );
   }
-  const refusal = solved ? solver.route(head, run.realIp, match) : listener.hosts.route(owner, head, run.realIp, match);
-  const winner = match.owner;
-  if (winner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
   run.noteRoute(match);
   // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
   const challenge = isAcmeChallenge(match.text);

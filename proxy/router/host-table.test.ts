@@ -1,9 +1,10 @@
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
 import type { OwnerContent, RuleContent } from '#proxy/contract/units.ts';
-import { compiled, hosts, owner, path, rule } from '#test/support/routes.ts';
+import { compiled, hosts, owner, path, request, rule } from '#test/support/routes.ts';
 import { HostTable } from './host-table.ts';
 import type { OwnerRouter } from './owner.ts';
+import { RouteMatch } from './route-match.ts';
 
 function claiming(
   name: string,
@@ -19,6 +20,37 @@ function tableOf(...owners: OwnerRouter<string>[]): HostTable<string> {
   for (const each of owners) table.set(each);
   return table;
 }
+
+describe('a host that only routes have', () => {
+  const route = (keepsHosts: true | undefined): OwnerRouter<string> =>
+    owner(
+      [rule({ hosts: hosts('a.test'), paths: [path({ pathPrefix: '/a' })] })],
+      { semantics: 'longest', merged: true, keepsHosts },
+      'route',
+    );
+
+  it.each([
+    [undefined, null],
+    [true, 'NoRoute'],
+  ] as const)('leaves other paths to the owner of all hosts, unless keepsHosts is set (%s)', (keepsHosts, expected) => {
+    const table = tableOf(claiming('rest', [[]]), route(keepsHosts));
+    expect(table.route(table.choose('a.test'), request('/b'), '10.0.0.1', new RouteMatch())).toBe(expected);
+  });
+});
+
+describe('the listeners of a Gateway', () => {
+  it('cause no 421 for the host of another owner', () => {
+    const table = tableOf(
+      owner([], { serverNames: ['a.test', 'b.test'] }, 'gateway'),
+      claiming('ingress', [['b.test']]),
+    );
+    expect(['a.test', 'b.test', 'c.test'].map((host) => table.isForOtherListener('x.test', host))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+});
 
 describe('the owner of a host', () => {
   const table = tableOf(

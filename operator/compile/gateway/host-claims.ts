@@ -4,9 +4,9 @@
 import type { HostMatch, Origin } from '#proxy/contract/units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { CellKind, Reader } from '../graph.ts';
-import { objects } from '../inputs.ts';
+import { find, objects } from '../inputs.ts';
 import { gatewayOf } from './claims.ts';
-import { gatewayStateCell } from './gateways.ts';
+import { classOf } from './classes.ts';
 import { hostMatchOf } from './hostnames.ts';
 
 export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
@@ -21,8 +21,21 @@ export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
 export function isOnSharedPorts(read: Reader, { kind, namespace, name }: Origin): boolean {
   const gateways =
     kind === 'Gateway' ? [`${namespace}/${name}`] : read.get(parentsCell, `${kind}/${namespace}/${name}`);
-  return gateways.some((gateway) => read.get(gatewayStateCell, gateway)?.placement.kind === 'shared');
+  return gateways.some((gateway) => read.get(isSharedCell, gateway));
 }
+
+/** Key: `namespace/name` of a Gateway. */
+const isSharedCell: CellKind<boolean> = {
+  name: 'gateway-is-shared',
+  level: 1,
+  same: (before, after) => before === after,
+  compute(key, read) {
+    const [namespace = '', name = ''] = key.split('/');
+    const className = find(read, 'Gateway', namespace, name)?.object?.spec.gatewayClassName;
+    const found = className === undefined ? null : classOf(read, className);
+    return found?.state === 'ours' && found.placement.kind === 'shared';
+  },
+};
 
 /** Keeps other edits of a route from settling all hosts of its domain again. Key: the route's object key. */
 const parentsCell: CellKind<readonly string[]> = {

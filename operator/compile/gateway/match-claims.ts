@@ -60,7 +60,11 @@ const eldersCell: CellKind<readonly (readonly [order: string, route: Origin])[]>
   name: 'match-elders',
   level: 1,
   same: sameValue,
-  compute: (key, read) => read.get(matchClaims, key)?.entries().take(mostElders).toArray() ?? [],
+  compute(key, read) {
+    const elders: [string, Origin][] = [];
+    for (const entry of read.get(matchClaims, key)?.entries() ?? []) if (elders.push(entry) === mostElders) break;
+    return elders;
+  },
 };
 
 /** The oldest route before `order` that has the claim, and is served for one of these hostnames of listener units. */

@@ -71,6 +71,14 @@ describe('a route', () => {
     expect(paths('r').map(({ pipeline }) => pipeline)).toEqual([null]);
   });
 
+  it('answers 503 if it has too many paths', () => {
+    const matches = Array.from({ length: 128 }, (_, i) => ({ path: { value: `/${i}` } }));
+    const rule = { matches, backendRefs: Array.from({ length: 64 }, () => ({ name: 's', port: 80 })) };
+    const { problems, paths } = outcome([route('r', [], { hostnames: [], rules: [rule, rule, rule] })]);
+    expect(problems('HTTPRoute/default/r')).toEqual(['InvalidField spec.rules']);
+    expect(new Set(paths('r').map(({ pipeline }) => pipeline))).toEqual(new Set([null]));
+  });
+
   it('is compiled alone when it changes, however many routes share its host', () => {
     const steps: string[] = [];
     const compiler = createCompiler({ portMode: 'files', trace: (step) => steps.push(step) });

@@ -30,7 +30,12 @@ interface Compiling {
   readonly route: RouteObject;
   readonly actions: RuleActions;
   readonly diagnostics: Diagnostic[];
+  /** Set if the route has too many paths. All of its matches then answer 503. */
+  readonly excess: Diagnostic | null;
 }
+
+/** Each match has a path for each backend on each listener. */
+const mostPaths = 20_000;
 
 const notOurs: Output = { units: [], diagnostics: [] };
 
@@ -51,7 +56,9 @@ export const routeCell: CellKind<Output> = {
     }
     const actions = new RuleActions(read, parsed);
     const diagnostics = [...parsed.diagnostics, ...attachment.diagnostics, ...matchesOf(route).diagnostics];
-    const compiling = { read, parsed, route, actions, diagnostics };
+    const excess = excessOf(parsed, route, attachment);
+    if (excess !== null) diagnostics.push(excess);
+    const compiling = { read, parsed, route, actions, diagnostics, excess };
     const byUnit = Map.groupBy(attachment.listeners, ({ listener }) => listener.unit);
     const units = [...byUnit].flatMap(([unit, listeners]) => portUnits(compiling, unit, listeners));
     const served = units.length === 0 ? [] : [...units, ...actions.units];
@@ -63,6 +70,14 @@ export const routeCell: CellKind<Output> = {
 };
 
 const nowhere = { scheme: 'http', port: 80, gateway: '' } as const;
+
+function excessOf({ source }: ParsedRoute, route: RouteObject, { listeners }: RouteAttachment): Diagnostic | null {
+  const backends = matchesOf(route).matches.map(({ rule }) => route.spec.rules[rule]?.backendRefs.length || 1);
+  const paths = backends.reduce((sum, count) => sum + count, 0) * listeners.length;
+  if (paths <= mostPaths) return null;
+  const message = `the route has ${paths} combinations of match, backend and listener; expected at most ${mostPaths}, so it answers 503; split it into several routes`;
+  return diagnostic('InvalidField', source.origin, 'spec.rules', message);
+}
 
 function portUnits(compiling: Compiling, unit: string, listeners: readonly AttachedListener[]): CompiledUnit[] {
   const { read, parsed, route } = compiling;
@@ -96,18 +111,22 @@ function listenerRules(compiling: Compiling, { listener, hostnames }: AttachedLi
     const content: RuleContent = { hosts, ipFilter: null, paths: pathsOf(compiling, listener, share) };
     if (share.except.length > 0) content.exceptHosts = share.except.flatMap((other) => hostMatchOf(other) ?? []);
     const name = `rule/${origin.kind}/${origin.namespace}/${origin.name}/${listener.gateway}/${listener.name}`;
-    return [emit('rule', index === 0 ? name : `${name}/${index}`, content, [parsed.source])];
+    return [emit('rule', index === 0 ? name : `${name}/hosts-${index}`, content, [parsed.source])];
   });
 }
 
-function pathsOf({ read, route, actions }: Compiling, listener: ServedListener, share: HostShare): PathContent[] {
+function pathsOf(
+  { read, route, actions, excess }: Compiling,
+  listener: ServedListener,
+  share: HostShare,
+): PathContent[] {
   const { scheme, port } = listener;
   const gateway = backendIdentity(read, listener.gateway);
   return matchesOf(route).matches.flatMap(({ rule, conditions }, index) => {
     const path: PathContent = { ...openPath, ...conditions, matchAllHeader: true, matchAllQuery: true };
     if (share.yielding.includes(index)) path.yields = true;
     const targets = actions.of(rule, { scheme, port, gateway });
-    return share.closed ? [path] : targets.map((target) => ({ ...path, ...target }));
+    return share.closed || excess !== null ? [path] : targets.map((target) => ({ ...path, ...target }));
   });
 }
 
@@ -128,7 +147,7 @@ function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAtta
   });
 }
 
-function factsOf({ route, actions }: Compiling, attachment: RouteAttachment): RouteFacts {
+function factsOf({ route, actions, excess }: Compiling, attachment: RouteAttachment): RouteFacts {
   const parents = attachment.parents.map(({ index, reason, message }) =>
     reason === 'Accepted' ? { index } : { index, refused: { reason, message } },
   );
@@ -136,15 +155,15 @@ function factsOf({ route, actions }: Compiling, attachment: RouteAttachment): Ro
   const { matches, diagnostics } = matchesOf(route);
   const invalid = actions.problems.filter((problem) => problem.type === 'Accepted');
   const [first] = [
-    ...[fault, ...rules.map((rule) => rule.fault)].flatMap((message) =>
+    ...[fault, excess?.message ?? null, ...rules.map((rule) => rule.fault)].flatMap((message) =>
       message === null ? [] : [unsupported(message)],
     ),
     ...diagnostics.map(({ path, message }) => unsupported(`${path}: ${message}`)),
     ...invalid.map(({ reason, message }) => ({ reason, message })),
   ];
-  const isPartlyValid = matches.some(
-    ({ rule }) => rules[rule]?.fault === null && !invalid.some((problem) => problem.rule === rule),
-  );
+  const isPartlyValid =
+    excess === null &&
+    matches.some(({ rule }) => rules[rule]?.fault === null && !invalid.some((problem) => problem.rule === rule));
   const reference = actions.problems.find((problem) => problem.type === 'ResolvedRefs');
   return {
     kind: 'route',
