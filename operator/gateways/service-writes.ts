@@ -5,6 +5,8 @@ import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { readApiObject, readPage, type ApiObject } from '#operator/kubernetes/watch-lines.ts';
 import { readService, type Manifest, type PresentService } from './manifest.ts';
 
+type Requester = Pick<ApiClient, 'request'>;
+
 export interface Place {
   readonly client: ApiClient;
   /** The collection of Services. */
@@ -51,7 +53,7 @@ export async function deleteService({ client, path }: Place, { name, uid }: Pres
  * Whether the Gateway is gone or has moved to a class of another controller. Compile cannot tell that from a watch that has
  * not started or a class that is missing for a moment, and a deleted load balancer does not get its address back.
  */
-export async function hasLeft(client: ApiClient, gateway: string, controller: string): Promise<boolean> {
+export async function hasLeft(client: Requester, gateway: string, controller: string): Promise<boolean> {
   const [, namespace = '', name = ''] = gateway.split('/');
   const found = await find(client, `namespaces/${encodeURIComponent(namespace)}/gateways`, name);
   if (found === null) return true;
@@ -60,7 +62,7 @@ export async function hasLeft(client: ApiClient, gateway: string, controller: st
 }
 
 /** Uses a list, because the operator has no right to `get` these kinds. Older CRDs have only `v1beta1`. */
-async function find(client: ApiClient, collection: string, name: string): Promise<ApiObject | null> {
+async function find(client: Requester, collection: string, name: string): Promise<ApiObject | null> {
   for (const version of ['v1', 'v1beta1']) {
     try {
       const path = `/apis/gateway.networking.k8s.io/${version}/${collection}`;

@@ -50,6 +50,10 @@ export const combinations: Readonly<Record<string, Values>> = {
     },
     nginxSnippets: true,
   },
+  'Gateways with their own addresses': {
+    networkPolicy: { enabled: true },
+    gatewayAPI: { enabled: true, separate: { enabled: true }, fleets: [{ name: 'inner' }] },
+  },
   'addresses that are stated': { publish: { addresses: ['203.0.113.7', 'gateway.example.com'] } },
   'no address': { publish: { from: 'none' }, webhook: { enabled: false }, rbac: { create: false } },
   'scaling by load': {

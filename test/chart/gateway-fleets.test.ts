@@ -72,6 +72,7 @@ describe('the chart', () => {
     [{ gatewayAPI: { enabled: true, fleets: [inner, inner] } }, 'the name inner is reserved or used twice'],
     [{ gatewayAPI: separate, watchNamespaces: ['team'] }, 'add it to watchNamespaces'],
     [{ gatewayAPI: separate, proxy: { adminPort: 20_000 } }, '20000 to 21999 are for Gateways'],
+    [{ gatewayAPI: { enabled: true, fleets: [inner] }, privateGateway: { enabled: true, port: 21_999 } }, 'port 21999'],
   ])('refuses %j', async (values, remedy) => {
     await expect(renderText(values)).rejects.toThrow(remedy);
   });

@@ -175,7 +175,10 @@ describe.each(Object.entries(combinations))('%s', (_name, values) => {
       .map(({ name, containerPort }) => [name, containerPort]);
     expect(bound).toEqual(expected);
     const policy = rendering.field('NetworkPolicy', '-proxy', 'spec.ingress.0.ports') as { port: number }[];
-    expect(policy.map(({ port }) => port)).toEqual(fleet.map(({ bindPort }) => bindPort));
+    // The range of ports for Gateways is checked in gateway-fleets.test.ts.
+    expect(policy.filter((each) => !('endPort' in each)).map(({ port }) => port)).toEqual(
+      fleet.map(({ bindPort }) => bindPort),
+    );
     if (at(values, 'proxy.service.enabled') === false) return;
     const service = rendering.field('Service', '-proxy', 'spec.ports') as {
       name: string;

@@ -70,11 +70,11 @@ proxy{{ with .fleet }}-{{ . }}{{ end }}
 {{- if .Values.proxy.hostNetwork.enabled -}}
 {{- include "easegress.refuse" "with proxy.hostNetwork, gatewayAPI.separate would open every Gateway on the addresses of the nodes; use gatewayAPI.fleets or proxy.hostPort instead" -}}
 {{- end -}}
-{{- range (include "easegress.ports" . | fromJson).ports -}}{{- $used = append $used .bindPort -}}{{- end -}}
 {{- end -}}
+{{- range (include "easegress.ports" . | fromJson).ports -}}{{- $used = concat $used (list .port .bindPort) -}}{{- end -}}
 {{- range $used -}}
 {{- if and (ge (int .) (int $pod.port)) (le (int .) (int $pod.endPort)) -}}
-{{- include "easegress.refuse" (printf "proxies listen on port %d, but %d to %d are for Gateways; set another bindPort, adminPort, debugPort or privateGateway.port" (int .) (int $pod.port) (int $pod.endPort)) -}}
+{{- include "easegress.refuse" (printf "proxies use port %d, but %d to %d are for Gateways; set another one in proxy.ports, proxy.adminPort, proxy.debugPort or privateGateway.port" (int .) (int $pod.port) (int $pod.endPort)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
