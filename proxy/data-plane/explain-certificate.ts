@@ -11,7 +11,7 @@ interface Asked {
   /** Without port. */
   readonly host: string;
   /** The owner of the host. */
-  readonly owner: HostOwner;
+  readonly owner: HostOwner | null;
   readonly listener: { readonly name: string; readonly content: ListenerContent };
   /** All owners on the listener. */
   readonly owners: readonly { readonly name: string; readonly content: OwnerContent }[];

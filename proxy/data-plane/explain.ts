@@ -24,6 +24,7 @@ import { hostName } from '#proxy/primitives/host-name.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
 import { applyRoute } from '#proxy/router/apply.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
+import type { HostOwner } from '#proxy/listeners/sni-table.ts';
 import { type CompiledHost, hostOf } from '#proxy/router/host.ts';
 import { HostTable } from '#proxy/router/host-table.ts';
 import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
@@ -113,7 +114,7 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   }
   // No encoding of a challenge path reaches the rules of an HTTPServer.
   if (isAcmeChallenge(match.text) && owner.content.semantics !== 'longest') refusal = 'RouteUnavailable';
-  const certifier = table.chooseCertifier(head.authority) ?? owner;
+  const certifier = hostOwnerOf(table, head.authority);
   const competing = new Set([owner, solved ? owner : (table.choose(head.authority) ?? owner), ...sharing]);
   return explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
 }
@@ -151,7 +152,7 @@ interface Found {
   readonly ip: string;
   readonly scheme: 'http' | 'https';
   readonly owner: Router;
-  readonly certifier: Router;
+  readonly certifier: HostOwner | null;
   /** The owners whose paths count for the host. */
   readonly competing: readonly Router[];
   readonly match: RouteMatch<PipelineContent>;
@@ -192,7 +193,7 @@ function certificateOf({ units, certifier, head, listener }: Found): ExplainedCe
   if (content === null) return null;
   return explainCertificate({
     host: hostName(head.authority),
-    owner: hostOwnerOf(certifier),
+    owner: certifier,
     listener: { name: listener, content },
     owners: ofKind(units, 'owner')
       .filter((each) => each.content.listener === listener)

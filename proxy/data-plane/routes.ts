@@ -133,8 +133,7 @@ export class Routes {
   }
 
   ownerOf(listener: string, host: string): HostOwner | null {
-    const owner = this.table(listener).chooseCertifier(host);
-    return owner === null ? null : hostOwnerOf(owner);
+    return hostOwnerOf(this.table(listener), host);
   }
 
   private current(name: string): Rule {
@@ -178,8 +177,11 @@ function readableHosts(content: unknown): RuleContent['hosts'] {
   return parsed.success ? parsed.data : [];
 }
 
-export function hostOwnerOf({ name, ruleNames, content }: Pick<Router, 'name' | 'ruleNames' | 'content'>): HostOwner {
+/** Whose certificates count for a server name. */
+export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | null {
+  const owner = table.chooseCertifier(host);
+  if (owner === null) return null;
   // `rule/KIND/NAMESPACE/…`. If several Ingresses share a host, it belongs to the first.
-  const [, , namespace = ''] = ruleNames[0]?.split('/') ?? [];
-  return { name, namespace, isGateway: content.serverNames !== undefined };
+  const [, , namespace = ''] = owner.ruleNames[0]?.split('/') ?? [];
+  return { name: owner.name, namespace, isGateway: owner.content.serverNames !== undefined || table.hasRoute(host) };
 }

@@ -8,7 +8,7 @@ export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
   readonly namespace: string;
-  /** A Gateway. It may have the listener for a host whose certificate is with another Gateway on the same port. */
+  /** A Gateway, or an owner that shares the host with a route. If it has no certificate, that of any Gateway counts. */
   readonly isGateway?: boolean;
 }
 

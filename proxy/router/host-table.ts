@@ -111,6 +111,13 @@ export class HostTable<T = unknown> {
     return claimed > this.owners.specificity(host) ? listener.owner : this.owners.best(host);
   }
 
+  /** Whether a route names the host at least as precisely as its owner does. */
+  hasRoute(servername: string): boolean {
+    if (this.merged.isEmpty) return false;
+    const host = hostOf(servername) ?? '';
+    return this.merged.specificity(host) >= Math.max(0, this.owners.specificity(host));
+  }
+
   /** The owner that answers challenges for the host, regardless of who owns the host. */
   chooseSolver(authority: string): OwnerRouter<T> | null {
     const host = hostOf(authority);

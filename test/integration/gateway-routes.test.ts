@@ -73,6 +73,8 @@ beforeAll(async () => {
     route('all', 'all', [], to('any', '/')),
     route('below', 'below', [], to('wild', '/below')),
     route('tls-below', 'tls-below', [], to('wild', '/')),
+    ingress('plain', { rules: [hostRule('half.shop.test', { '/old': 'ingress' })] }, { namespace: 'other' }),
+    route('tls-half', 'tls-below', ['half.shop.test'], to('exact', '/')),
     route('tls-one', 'tls-one', [], to('exact', '/')),
     { ...route('calls', 'all', [], ...calls), kind: 'GRPCRoute' },
     ...['method', 'service', 'both', 'web'].map((name) => mock(name, JSON.stringify({ server: name }))),
@@ -134,6 +136,13 @@ describe('listeners on one port', () => {
   ])('answer a connection for %s and a request for %s with %i', async (servername, host, status) => {
     const { text } = await askTls({ port: ports.https, servername, send: get('/', host, 'Connection: close') });
     expect(text.slice(0, 12)).toBe(`HTTP/1.1 ${status}`);
+  });
+});
+
+describe('a host that a route shares with an Ingress without TLS', () => {
+  it('gets the certificate of the Gateway', async () => {
+    const { names } = await askTls({ port: ports.https, servername: 'half.shop.test' });
+    expect(names).toContain('*.shop.test');
   });
 });
 
