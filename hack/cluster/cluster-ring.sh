@@ -13,6 +13,7 @@ if [ -n "${KUBECONFIG:-}" ]; then
 fi
 hack/cluster/packages.sh
 hack/cluster/build.sh node >/dev/null
-# The namespaces have no network to fetch its modules from.
+# The namespaces have no network to fetch the modules of the suites from.
 case "$*" in '' | *knative*) hack/cluster/knative-suite.sh >/dev/null ;; esac
+case "$*" in '' | *gateway-api*) hack/cluster/gateway-suite.sh >/dev/null ;; esac
 exec hack/cluster/namespaces.sh npx --no vitest run --project cluster "$@"

@@ -1,0 +1,123 @@
+// The Gateway API's own conformance suite (hack/cluster/gateway-suite.sh), against a second release that has
+// `gatewayAPI.enabled`. The suite tests every feature that the GatewayClass lists in its status, with its default timeouts.
+// Its report and its output are saved in `.reports/`.
+
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { load } from 'js-yaml';
+import { importImages, makeImage } from '#hack/cluster/images.ts';
+import { build } from '#proxy/process/build.ts';
+import { clusterPrograms } from '#test/support/api-server.ts';
+import { chartFolder } from '#test/support/chart.ts';
+import { command } from '#test/support/cluster.ts';
+
+const run = promisify(execFile);
+const root = join(import.meta.dirname, '..', '..');
+const reportFile = join(root, '.reports', 'gateway-api.yaml');
+const outputFile = join(root, '.reports', 'gateway-api.log');
+const namespace = 'gateway-api';
+const minutes = 60_000;
+
+interface Results {
+  readonly result: string;
+  readonly statistics: { readonly Passed: number; readonly Failed: number; readonly Skipped: number };
+  readonly supportedFeatures?: readonly string[];
+}
+
+let output = '';
+let profiles: readonly { readonly name: string; readonly core: Results; readonly extended?: Results }[] = [];
+
+beforeAll(async () => {
+  const suite = (await run(join(root, 'hack', 'cluster', 'gateway-suite.sh'))).stdout.trim();
+  await importTestImages(suite);
+  // Retries are only in the experimental channel.
+  await command('kubectl', ['apply', '--server-side', '-k', join(suite, 'crds', 'experimental')]);
+  const values = '--set=className=suite,gatewayAPI.enabled=true,crds.install=false,webhook.enabled=false';
+  await command('helm', ['install', 'suite', chartFolder, '-n', namespace, '--create-namespace', '--wait', values]);
+  // The suite reads the features from the status once, at its start.
+  await command('kubectl', ['wait', '--for=condition=Accepted', 'gatewayclass/suite-separate', '--timeout=60s']);
+  await mkdir(join(root, '.reports'), { recursive: true });
+  await rm(reportFile, { force: true });
+  output = await runSuite(join(suite, 'conformance'));
+  await writeFile(outputFile, output);
+  const report = await readFile(reportFile, 'utf8').catch((cause: unknown) => {
+    throw new Error(`the suite wrote no report; see ${outputFile}`, { cause });
+  });
+  console.log(report);
+  ({ profiles } = load(report) as { profiles: typeof profiles });
+}, 25 * minutes);
+
+afterAll(async () => {
+  await command('helm', ['uninstall', 'suite', '-n', namespace, '--ignore-not-found']);
+  await command('kubectl', ['delete', 'namespace', namespace, '--ignore-not-found', '--wait=false']);
+});
+
+/** Under the names that the suite's manifests use. */
+async function importTestImages(suite: string): Promise<void> {
+  const echo = join(suite, 'echo-basic');
+  const programs = {
+    'gateway-api/echo-basic:v1.5.1': echo,
+    'gateway-api/echo-basic:v1.6.0-dev.2': echo,
+    'gateway-api/echo-basic:v1.6.0-dev.3': echo,
+    // Only tests of UDPRoutes use it, but the suite waits for all of its Pods.
+    'coredns/coredns:v1.12.2': join(await clusterPrograms('coredns'), 'coredns'),
+  };
+  const dir = await mkdtemp(join(tmpdir(), 'easegress-gateway-api-'));
+  try {
+    for (const [name, program] of Object.entries(programs)) {
+      const archive = join(dir, 'image.tar');
+      await makeImage(archive, `registry.k8s.io/${name}`, { files: { '/app': program }, entry: ['/app'] });
+      await importImages([archive]);
+    }
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** The exit code is 1 if any case fails. The tests below say which. */
+function runSuite(program: string): Promise<string> {
+  const flags = [
+    '-test.run=^TestConformance$',
+    '-test.v',
+    '-test.parallel=8',
+    '-test.timeout=20m',
+    `-kubeconfig=${inject('cluster').kubeconfig}`,
+    '-gateway-class=suite-separate',
+    '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC',
+    '-usable-address=10.10.1.240',
+    '-unusable-address=192.0.2.1',
+    `-report-output=${reportFile}`,
+    '-organization=megaease',
+    '-project=easegress',
+    '-url=https://github.com/easegress-io/easegress',
+    '-contact=https://github.com/easegress-io/easegress/issues',
+    `-version=${build}`,
+  ];
+  return new Promise((resolve) => {
+    execFile(program, flags, { maxBuffer: 2 ** 28 }, (_, stdout, stderr) => resolve(stdout + stderr));
+  });
+}
+
+describe("the Gateway API's conformance suite", () => {
+  it.each([
+    ['GATEWAY-HTTP', 37],
+    ['GATEWAY-GRPC', 15],
+  ])('passes the core of %s, %i cases', (profile, count) => {
+    const { core } = profiles.find(({ name }) => name === profile) ?? {};
+    expect(core).toEqual({ result: 'success', statistics: { Passed: count, Failed: 0, Skipped: 0 } });
+  });
+
+  it('passes the cases of at least 30 extended features', () => {
+    const { extended } = profiles.find(({ name }) => name === 'GATEWAY-HTTP') ?? {};
+    expect(extended).toMatchObject({ result: 'success', statistics: { Failed: 0, Skipped: 0 } });
+    expect(extended?.supportedFeatures?.length).toBeGreaterThanOrEqual(30);
+  });
+
+  it('has no case that fails', () => {
+    expect([output.match(/--- FAIL: \S+/g), /^PASS$/m.test(output)]).toEqual([null, true]);
+  });
+});
