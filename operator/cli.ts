@@ -27,6 +27,7 @@ const usage = `easegress: a service gateway
   easegress get [KIND [NAME]]       list the objects of a gateway with --api-addr; also describe
   easegress apply -f PATH           create or update its objects; also delete
   easegress migrate nginx           show which Ingresses of ingress-nginx can move here
+  easegress convert ingress         print Gateways, HTTPRoutes and Pipelines that replace Ingresses
   easegress compare [flags]         show how the answers of an old and a new gateway differ
   easegress new filter NAME         create a folder with a filter of your own and its test
   easegress new wasm NAME           create an AssemblyScript project for a WebAssembly filter
@@ -54,6 +55,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   apply: async (argv) => (await import('./commands/objects/write.ts')).applyCommand(argv, terminal),
   delete: async (argv) => (await import('./commands/objects/write.ts')).deleteCommand(argv, terminal),
   migrate: async (argv) => (await import('./commands/migrate/migrate.ts')).migrateCommand(argv, terminal),
+  convert: async (argv) => (await import('./commands/convert/convert.ts')).convertCommand(argv, terminal),
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
   new: async (argv) => (await import('./commands/new.ts')).newCommand(argv, terminal),
   wasm: async (argv) => (await import('./commands/wasm-data.ts')).wasmCommand(argv, terminal),

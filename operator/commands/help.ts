@@ -5,6 +5,7 @@ import { describeFlags } from '#proxy/process/flags.ts';
 import { commandFields } from './arguments.ts';
 import { compareFields } from './compare/compare.ts';
 import { consoleSettings } from './console.ts';
+import { convertFields } from './convert/convert.ts';
 import { explainFields } from './explain.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { objectSettings } from './objects/client.ts';
@@ -88,6 +89,11 @@ ${describeFlags(purgeSettings, { first: purgeSelectors })}`,
     'migrate nginx [-f PATH …]',
     'Shows which Ingresses of ingress-nginx work here as they are, which differ, and which would answer 503. It changes nothing.\nExit code 1 unless all of them can move, or if a global option that protects cannot be carried over.\n',
     describeFlags(z.strictObject(migrateFields), { first: [places] }),
+  ),
+  convert: page(
+    'convert ingress [-f PATH …]',
+    'Prints Gateways, HTTPRoutes and Pipelines that answer like the Ingresses, and on standard error what they cannot express.\nIt changes nothing. Exit code 1 unless all Ingresses were converted.\n',
+    describeFlags(z.strictObject(convertFields), { first: [places] }),
   ),
   compare: page(
     'compare --old URL --new URL',

@@ -22,6 +22,16 @@ const outputFile = join(root, '.reports', 'gateway-api.log');
 const namespace = 'gateway-api';
 const minutes = 60_000;
 
+const chartValues = [
+  'className=suite',
+  'crds.install=false',
+  'webhook.enabled=false',
+  'gatewayAPI.enabled=true',
+  'gatewayAPI.separate.enabled=true',
+  'gatewayAPI.service.type=ClusterIP',
+  'gatewayAPI.addresses={10.10.1.240/29}',
+];
+
 interface Results {
   readonly result: string;
   readonly statistics: { readonly Passed: number; readonly Failed: number; readonly Skipped: number };
@@ -36,7 +46,7 @@ beforeAll(async () => {
   await importTestImages(suite);
   // Retries are only in the experimental channel.
   await command('kubectl', ['apply', '--server-side', '-k', join(suite, 'crds', 'experimental')]);
-  const values = '--set=className=suite,gatewayAPI.enabled=true,crds.install=false,webhook.enabled=false';
+  const values = `--set=${chartValues.join(',')}`;
   await command('helm', ['install', 'suite', chartFolder, '-n', namespace, '--create-namespace', '--wait', values]);
   // The suite reads the features from the status once, at its start.
   await command('kubectl', ['wait', '--for=condition=Accepted', 'gatewayclass/suite-separate', '--timeout=60s']);
@@ -89,7 +99,7 @@ function runSuite(program: string): Promise<string> {
     '-gateway-class=suite-separate',
     '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC',
     '-usable-address=10.10.1.240',
-    '-unusable-address=192.0.2.1',
+    '-unusable-address=10.10.1.239',
     `-report-output=${reportFile}`,
     '-organization=megaease',
     '-project=easegress',

@@ -68,7 +68,9 @@ export class NginxPipelines {
     }
     const targets = this.targetsOf(wanted);
     const needs = needsOf(route);
-    const variables = needs.variables.map((name) => [name, this.variablesOf(wanted)[name]] as const);
+    const variables = needs.variables.map(
+      (name) => [name, placeValues(this.source.origin, backend, wanted.path)[name]] as const,
+    );
     const place: Place = {
       pattern: needs.groups || route.rewriteTarget !== '' ? wanted.pattern : undefined,
       folder: wanted.folder,
@@ -174,25 +176,28 @@ export class NginxPipelines {
     return targets;
   }
 
-  private variablesOf({ backend, path }: Wanted): Record<PlaceVariable, string> {
-    const { namespace, name } = this.source.origin;
-    const [service, port] = backend?.kind === 'service' ? [backend.name, String(backend.port)] : ['', ''];
-    const upstream = `${namespace}-${service}-${port}`;
-    return {
-      namespace,
-      ingress_name: name,
-      service_name: service,
-      service_port: port,
-      location_path: path,
-      proxy_upstream_name: upstream,
-      proxy_host: upstream,
-    };
-  }
-
   private report(found: readonly Diagnostic[]): void {
     for (const one of found)
       if (!this.diagnostics.some(({ message }) => message === one.message)) this.diagnostics.push(one);
   }
+}
+
+export function placeValues(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  backend: IngressBackend | null,
+  path: string,
+): Record<PlaceVariable, string> {
+  const [service, port] = backend?.kind === 'service' ? [backend.name, String(backend.port)] : ['', ''];
+  const upstream = `${namespace}-${service}-${port}`;
+  return {
+    namespace,
+    ingress_name: name,
+    service_name: service,
+    service_port: port,
+    location_path: path,
+    proxy_upstream_name: upstream,
+    proxy_host: upstream,
+  };
 }
 
 function hasSeveralPaths({ rules, defaultBackend }: IngressSpec): boolean {

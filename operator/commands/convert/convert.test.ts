@@ -1,0 +1,95 @@
+import { loadAll } from 'js-yaml';
+import { describe, expect, it } from 'vitest';
+import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
+import { manifest } from '#test/support/manifests.ts';
+import { nginxIngress } from '#test/support/nginx-world.ts';
+import { runCommand } from '#test/support/run-command.ts';
+import { convertCommand } from './convert.ts';
+
+interface Written {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly spec: Readonly<Record<string, readonly unknown[]>>;
+}
+
+async function convert(objects: readonly Readonly<Record<string, unknown>>[], ...flags: string[]) {
+  const input = manifest(...service('app', 1), ...objects);
+  const { code, out, err } = await runCommand(convertCommand, ['ingress', '-f', '-', ...flags], input);
+  const written = loadAll(out) as Written[];
+  return { code, err, written, names: written.map(({ kind, metadata }) => `${kind} ${metadata.name}`) };
+}
+
+const rules = [hostRule('a.test', { '/': 'app' })];
+const ours = (key: string, value: string) => ({ annotations: { [`easegress.ingress.kubernetes.io/${key}`]: value } });
+
+describe('easegress convert ingress', () => {
+  it('writes only objects of the Gateway API for an Ingress without annotations', async () => {
+    const { code, err, names, written } = await convert([ingress('web', { rules })]);
+    expect([code, err, names]).toEqual([0, 'converted 1 of 1 Ingress\n', ['Gateway web', 'HTTPRoute web']]);
+    expect(written[1]?.spec).toEqual({
+      parentRefs: [{ name: 'web', port: 80 }],
+      hostnames: ['a.test'],
+      rules: [{ matches: [{ path: { type: 'PathPrefix', value: '/' } }], backendRefs: [{ name: 'app', port: 80 }] }],
+    });
+  });
+
+  it('attaches routes to an existing Gateway, and names the certificates that it needs', async () => {
+    const tls = [{ hosts: ['a.test'], secretName: 'a' }];
+    const { err, written } = await convert([ingress('web', { rules, tls })], '--gateway', 'infra/main');
+    expect(written.map(({ spec }) => spec['parentRefs'])).toEqual(
+      [443, 80].map((port) => [{ name: 'main', namespace: 'infra', port }]),
+    );
+    expect(err).toContain('Gateway infra/main needs a certificate for a.test on port 443');
+  });
+
+  it('does not take the name of an object that a person has written, but reuses its own', async () => {
+    const slow = ingress('app', { rules }, ours('proxy-timeout', '5m'));
+    const first = await convert([slow]);
+    expect((await convert([slow, ...first.written.map((one) => ({ ...one }))])).names).toEqual(first.names);
+    const own = { ...first.written[2], metadata: { name: 'app' } };
+    expect((await convert([slow, own])).names).toEqual(['Gateway app', 'HTTPRoute app', 'Pipeline app-2']);
+  });
+
+  it('splits routes at the 16 rules that the CRD allows', async () => {
+    const paths = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`/p${i}`, 'app']));
+    const { written } = await convert([ingress('web', { rules: [hostRule('a.test', paths)] })]);
+    expect(written.slice(1).map(({ spec }) => spec['rules']?.length)).toEqual([16, 4]);
+  });
+
+  it('leaves out other classes unless they are named', async () => {
+    const inner = ingress('web', { ingressClassName: 'inner', rules });
+    const { code, names, err } = await convert([inner]);
+    expect([code, names, err]).toEqual([1, [], expect.stringContaining('add --from-class=inner')]);
+    expect((await convert([inner], '--from-class=inner')).code).toBe(0);
+  });
+
+  const office = { 'whitelist-source-range': '10.0.0.0/8' };
+  it.each([
+    ['an invalid annotation', 'expected a duration', [ingress('web', { rules }, ours('proxy-timeout', 'soon'))]],
+    ['the default certificate', 'needs a `secretName`', [ingress('web', { rules, tls: [{ hosts: ['a.test'] }] })]],
+    ['passwords in a Secret', 'Secret', [nginxIngress('web', { 'auth-type': 'basic', 'auth-secret': 'users' })]],
+    ['a firewall', 'enable-modsecurity', [nginxIngress('web', { 'enable-modsecurity': 'true' })]],
+    ['a canary', 'is a canary', [nginxIngress('web', {}), nginxIngress('new', { canary: 'true' }, { host: 'web' })]],
+    [
+      'a setting of a neighbour for the whole host',
+      '`app-root` of Ingress default/web',
+      [nginxIngress('web', { 'app-root': '/a' }), nginxIngress('b', {}, { host: 'web', paths: { '/b': 'app' } })],
+    ],
+    [
+      'a host that is partly restricted',
+      'could bypass',
+      [nginxIngress('web', {}), nginxIngress('admin', office, { host: 'web', paths: { '/admin': 'app' } })],
+    ],
+  ])('writes nothing for %s, says why, and converts the others', async (_, reason, objects) => {
+    const { code, err, names } = await convert([...objects, ingress('z', { rules: [hostRule('z', { '/': 'app' })] })]);
+    expect([code, names]).toEqual([1, ['Gateway z', 'HTTPRoute z']]);
+    expect(err).toContain(reason);
+  });
+
+  it('warns of what behaves differently', async () => {
+    const { code, err } = await convert([nginxIngress('web', { 'proxy-body-size': '1k' }, { host: '*.a.test' })]);
+    expect(code).toBe(0);
+    expect(err).toMatch(/warning: .*Ingress default\/web: \*\.a\.test matches one label/);
+    expect(err).toContain('no longer limited to 1024 bytes');
+  });
+});

@@ -1,0 +1,139 @@
+// The objects that replace one Ingress: a Gateway with its certificates, HTTPRoutes for its hosts, and their Pipelines. They
+// name nothing that another conversion writes, so Ingresses can be converted and applied one by one.
+
+import { anyHost, hostsOfIngress } from '#operator/compile/ingress/claims.ts';
+import type { Fields } from '#operator/nginx/route.ts';
+import { differencesOf, obstaclesOf } from './limits.ts';
+import type { Names } from './names.ts';
+import { RuleWriter } from './rules.ts';
+import type { ReadIngress, Survey } from './survey.ts';
+
+export interface Context {
+  readonly survey: Survey;
+  readonly names: Names;
+  readonly className: string;
+  /** `name` or `namespace/name` of an existing Gateway; `` to write one. */
+  readonly gateway: string;
+  readonly ports: { readonly http: number; readonly https: number };
+}
+
+export interface Conversion {
+  /** Empty if there are obstacles. */
+  readonly objects: readonly Fields[];
+  readonly obstacles: readonly string[];
+  readonly differences: readonly string[];
+}
+
+interface Site {
+  readonly host: string;
+  readonly rules: readonly Fields[];
+  readonly tls: boolean;
+  readonly redirects: boolean;
+}
+
+const apiVersion = 'gateway.networking.k8s.io/v1';
+/** Limits of the Gateway API's CRDs. */
+const most = { rules: 16, hostnames: 16, listeners: 64 };
+
+export function convertIngress(ingress: ReadIngress, context: Context): Conversion {
+  const found = obstaclesOf(ingress, context.survey);
+  if (found.length > 0) return refused(found);
+  const writer = new RuleWriter(ingress, context);
+  const sites = [...hostsOfIngress(ingress.spec).keys()]
+    .map((host) => siteOf(ingress, host, writer.rulesOf(host), context))
+    .filter(({ rules }) => rules.length > 0);
+  const obstacles = [...writer.obstacles, ...tlsObstacles(ingress, sites, context)];
+  if (sites.length === 0) obstacles.push('it has no path that gets requests');
+  if (obstacles.length > 0) return refused(obstacles);
+  const { parent, gateways } = gatewayOf(ingress, sites, context);
+  const secured = sites.filter(({ tls }) => tls).map(({ host }) => host);
+  const elsewhere =
+    gateways.length === 0 && secured.length > 0
+      ? [`Gateway ${context.gateway} needs a certificate for ${secured.join(', ')} on port ${context.ports.https}`]
+      : [];
+  return {
+    objects: [...gateways, ...routesOf(ingress, sites, parent, context), ...writer.pipelines],
+    obstacles: [],
+    differences: [...new Set([...differencesOf(ingress), ...writer.differences, ...elsewhere])],
+  };
+}
+
+function refused(obstacles: readonly string[]): Conversion {
+  return { objects: [], obstacles: [...new Set(obstacles)], differences: [] };
+}
+
+function siteOf({ spec }: ReadIngress, host: string, rules: readonly Fields[], { survey }: Context): Site {
+  const tls = survey.host(host).tls !== null;
+  const redirects = tls && spec.settings.sslRedirect && spec.nginx?.route.httpsRedirect !== false;
+  return { host, rules, tls, redirects };
+}
+
+function tlsObstacles({ raw, spec }: ReadIngress, sites: readonly Site[], { survey, gateway }: Context): string[] {
+  const found = sites.flatMap(({ host }) => {
+    const { tls } = survey.host(host);
+    if (tls === null) {
+      const isForced = spec.nginx?.route.httpsRedirect === 'always';
+      return isForced ? [`\`force-ssl-redirect\` expects a load balancer to end TLS for ${host}; redirect there`] : [];
+    }
+    if (gateway !== '') return [];
+    if (tls.secretName === '') return [`${host} uses the default certificate, but a listener needs a \`secretName\``];
+    if (tls.namespace === raw.namespace) return [];
+    return [`the certificate for ${host} is in namespace ${tls.namespace}; use a Gateway there with --gateway`];
+  });
+  if (gateway !== '' || sites.filter(({ tls }) => tls).length < most.listeners) return found;
+  return [...found, `it has more hosts with TLS than a Gateway has listeners (${most.listeners}); split it`];
+}
+
+function gatewayOf(
+  { raw }: ReadIngress,
+  sites: readonly Site[],
+  { gateway, names, survey, ports, className }: Context,
+): { parent: Fields; gateways: Fields[] } {
+  if (gateway !== '') {
+    const [name, namespace] = gateway.split('/').toReversed();
+    return { parent: namespace === undefined ? { name } : { name, namespace }, gateways: [] };
+  }
+  const secured = sites.filter(({ tls }) => tls);
+  const listeners = [
+    { name: 'http', protocol: 'HTTP', port: ports.http },
+    ...secured.map(({ host }, index) => ({
+      name: index === 0 ? 'https' : `https-${index + 1}`,
+      protocol: 'HTTPS',
+      port: ports.https,
+      hostname: host,
+      tls: { certificateRefs: [{ name: survey.host(host).tls?.secretName }] },
+    })),
+  ];
+  const metadata = names.take('Gateway', raw);
+  return {
+    parent: { name: metadata.name },
+    gateways: [{ apiVersion, kind: 'Gateway', metadata, spec: { gatewayClassName: className, listeners } }],
+  };
+}
+
+/** Hosts with the same rules share their routes. */
+function routesOf({ raw }: ReadIngress, sites: readonly Site[], parent: Fields, { names, ports }: Context): Fields[] {
+  const groups = Map.groupBy(sites, ({ host, ...rest }) => JSON.stringify([host === anyHost, rest]));
+  const requestRedirect = { scheme: 'https', statusCode: 308, ...(ports.https === 443 ? {} : { port: ports.https }) };
+  const routes: Fields[] = [];
+  for (const group of [...groups.values()].flatMap((all) => pieces(all, most.hostnames))) {
+    const [{ host, tls, redirects, rules: all }] = group;
+    const hostnames = host === anyHost ? {} : { hostnames: group.map((site) => site.host) };
+    const add = (suffix: string, port: number | null, rules: readonly Fields[]): void => {
+      const spec = { parentRefs: [port === null ? parent : { ...parent, port }], ...hostnames, rules };
+      routes.push({ apiVersion, kind: 'HTTPRoute', metadata: names.take('HTTPRoute', raw, suffix), spec });
+    };
+    for (const rules of pieces(all, most.rules)) {
+      add('', redirects ? ports.https : tls ? null : ports.http, rules);
+      if (!redirects) continue;
+      // Only these paths, because others of the host may belong to an object that serves plain HTTP.
+      const matches = rules.flatMap((rule) => rule['matches']);
+      add('-redirect', ports.http, [{ matches, filters: [{ type: 'RequestRedirect', requestRedirect }] }]);
+    }
+  }
+  return routes;
+}
+
+function pieces<T>(all: readonly T[], size: number): [T, ...T[]][] {
+  return all.flatMap((first, at) => (at % size === 0 ? [[first, ...all.slice(at + 1, at + size)] as [T, ...T[]]] : []));
+}

@@ -1,0 +1,78 @@
+// What routes cannot express. An obstacle keeps the whole Ingress from being converted, because a route without it could let in
+// requests that the Ingress refuses, or break the application. A difference is only reported.
+
+import { anyHost, hostsOfIngress } from '#operator/compile/ingress/claims.ts';
+import { restricts } from '#operator/nginx/route.ts';
+import type { Translation } from '#operator/nginx/translate.ts';
+import type { ReadIngress, Survey, SurveyedHost } from './survey.ts';
+
+export function obstaclesOf(ingress: ReadIngress, survey: Survey): string[] {
+  const { spec, diagnostics } = ingress;
+  const errors = diagnostics.filter(({ severity }) => severity === 'error');
+  if (errors.length > 0) return errors.map(({ path, message }) => `${path}: ${message}`);
+  if (spec.closed) return ['it answers 503; `easegress validate` says why'];
+  if (spec.canaryRules !== null)
+    return ['it is a canary; give the stable route two `backendRefs` with weights instead'];
+  const hosts = [...hostsOfIngress(spec)];
+  if (hosts.some(([, { challenges }]) => challenges.length > 0)) {
+    return ['it answers an ACME challenge; cert-manager writes such routes itself with its solver `gatewayHTTPRoute`'];
+  }
+  return [
+    ...(spec.nginx === null ? [] : nginxObstacles(spec.nginx)),
+    ...hosts.flatMap(([name]) => hostObstacles(ingress, name === anyHost ? 'any host' : name, survey.host(name))),
+  ];
+}
+
+function nginxObstacles({ route, needsObjects }: Translation): string[] {
+  return [
+    needsObjects && 'its annotations read a Secret or ConfigMap; write a Pipeline that refers to it with `valueFrom`',
+    route.snippets !== null && 'it has snippets; write a Pipeline for what they do',
+    route.passthrough !== 'never' && 'an HTTPRoute cannot pass TLS through',
+    route.aliases.length > 0 && '`server-alias` applies to all Ingresses of a host; list the names as hosts instead',
+    route.defaultBackend !== '' && 'the annotation `default-backend` has no counterpart; write a Pipeline for it',
+  ].filter((text) => text !== false);
+}
+
+function hostObstacles(ingress: ReadIngress, title: string, { members, canaries }: SurveyedHost): string[] {
+  const found = members.flatMap(({ raw, spec }) =>
+    (spec.nginx?.route.hostSettings ?? []).map(
+      ({ keys: [key] }) =>
+        `\`${key}\` of Ingress ${raw.namespace}/${raw.name} applies to all of ${title}, which no route can do`,
+    ),
+  );
+  const canary = canaries.find(({ raw }) => raw.namespace === ingress.raw.namespace);
+  if (canary !== undefined) {
+    found.push(`Ingress ${canary.raw.name} is a canary for ${title}; write a route with weighted \`backendRefs\``);
+  }
+  if (members.some((member) => isRestricted(member) && (members.length > 1 || hasPublicPath(member)))) {
+    found.push(
+      `annotations of ingress-nginx restrict a part of ${title}; routes do not normalize paths as it does, so \`//path\` could bypass them`,
+    );
+  }
+  return found;
+}
+
+function isRestricted({ spec }: ReadIngress): boolean {
+  return spec.nginx !== null && (spec.closed || restricts(spec.nginx.route));
+}
+
+function hasPublicPath({ spec }: ReadIngress): boolean {
+  const open = spec.nginx?.route.publicPaths ?? [];
+  return spec.rules.some(({ paths }) => paths.some(({ path }) => open.some((start) => path.startsWith(start))));
+}
+
+export function differencesOf({ spec, diagnostics }: ReadIngress): string[] {
+  const route = spec.nginx?.route;
+  const wildcards = [...hostsOfIngress(spec).keys()].filter((host) => host.startsWith('*.'));
+  return [
+    ...diagnostics.filter(({ severity }) => severity === 'warning').map(({ path, message }) => `${path}: ${message}`),
+    ...wildcards.map((host) => `${host} matches one label in an Ingress, but any number of labels in a route`),
+    spec.settings.accessLog !== undefined && 'routes have no settings for the access log; those of the proxies apply',
+    route?.tracing !== undefined && 'routes have no settings for tracing; those of the proxies apply',
+    route !== undefined &&
+      route.maxBodySize > 0 &&
+      `request bodies are no longer limited to ${route.maxBodySize} bytes`,
+    spec.issued &&
+      'cert-manager deletes its Certificate with the Ingress; let it watch Gateways, or write the Certificate',
+  ].filter((text) => text !== false);
+}

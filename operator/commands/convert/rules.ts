@@ -1,0 +1,173 @@
+// The rules of an HTTPRoute for one host of an Ingress. A rule names its Service directly where the Gateway API has fields for
+// all settings. Otherwise its backend is a Pipeline, built from the same parts as the pipeline of the Ingress.
+
+import { defaultTimeout, withSettings } from '#operator/compile/ingress/backends.ts';
+import { hostsOfIngress } from '#operator/compile/ingress/claims.ts';
+import { isRegexp } from '#operator/compile/ingress/nginx-claims.ts';
+import { type PathReading, plainMatch, readPath } from '#operator/compile/ingress/nginx-paths.ts';
+import { placeValues } from '#operator/compile/ingress/nginx-pipelines.ts';
+import { spokenOf } from '#operator/compile/references.ts';
+import { accessPlace } from '#operator/nginx/access.ts';
+import { needsOf, pipelineOf } from '#operator/nginx/pipeline.ts';
+import type { Fields, Route } from '#operator/nginx/route.ts';
+import type { IngressBackend, IngressPath } from '#operator/resources/ingress.ts';
+import { pipelineKind } from '#operator/resources/pipeline.ts';
+import type { Names } from './names.ts';
+import { type ReadIngress, rootKey, type Survey } from './survey.ts';
+
+type ServiceBackend = Extract<IngressBackend, { kind: 'service' }>;
+
+interface Located extends Omit<PathReading, 'matches'> {
+  readonly host: string;
+  readonly path: string;
+}
+
+export class RuleWriter {
+  readonly pipelines: Fields[] = [];
+  readonly obstacles: string[] = [];
+  readonly differences: string[] = [];
+  private readonly ingress: ReadIngress;
+  private readonly survey: Survey;
+  private readonly names: Names;
+  /** By the JSON of their spec. */
+  private readonly pipelineNames = new Map<string, string>();
+
+  constructor(ingress: ReadIngress, { survey, names }: { readonly survey: Survey; readonly names: Names }) {
+    this.ingress = ingress;
+    this.survey = survey;
+    this.names = names;
+  }
+
+  rulesOf(host: string): Fields[] {
+    const { spec } = this.ingress;
+    const { members, winners } = this.survey.host(host);
+    const seen = new Set<string>();
+    const paths = (hostsOfIngress(spec).get(host)?.paths ?? []).flatMap(({ key, path }) => {
+      const winner = winners.get(key) ?? this.ingress;
+      const isLost = winner !== this.ingress || seen.has(key);
+      seen.add(key);
+      if (!isLost) return [path];
+      this.differences.push(`${key} of ${host} is left out, because Ingress ${winner.raw.name} already has that path`);
+      return [];
+    });
+    const hasRegexps = members.some((member) => usesRegexps(member, host));
+    // Among regular expressions the longest wins in ingress-nginx, and the first in a route.
+    if (hasRegexps) paths.sort((a, b) => b.path.length - a.path.length);
+    const rules = paths.map((path) => this.rule(host, path, hasRegexps));
+    const hasFallback = members.find((member) => member.spec.defaultBackend !== null) === this.ingress;
+    if (spec.defaultBackend === null || !hasFallback || winners.has(rootKey)) return rules;
+    const backendRefs = this.backendRefs(spec.defaultBackend, { host, path: '/' });
+    return [...rules, { matches: [matchOf({ pathPrefix: '/' })], backendRefs }];
+  }
+
+  private rule(host: string, path: IngressPath, hasRegexps: boolean): Fields {
+    const { nginx, settings } = this.ingress.spec;
+    const { rewriteTarget } = settings;
+    const { matches, problem, ...place }: PathReading =
+      nginx === null || rewriteTarget !== '' ? { matches: [plainMatch(path)] } : readPath(path, nginx, hasRegexps);
+    if (problem !== undefined) this.obstacles.push(problem);
+    if (matches.some(({ pathRegexp }) => pathRegexp !== undefined) && this.survey.host(host).members.length > 1) {
+      this.obstacles.push(
+        `${path.path} becomes a regular expression, whose rank among the paths of other Ingresses for ${host} would change; merge them into one Ingress`,
+      );
+    }
+    const rewrite =
+      path.type === 'Exact'
+        ? { type: 'ReplaceFullPath', replaceFullPath: rewriteTarget }
+        : { type: 'ReplacePrefixMatch', replacePrefixMatch: rewriteTarget };
+    return {
+      matches: matches.map(matchOf),
+      ...(rewriteTarget === '' ? {} : { filters: [{ type: 'URLRewrite', urlRewrite: { path: rewrite } }] }),
+      backendRefs: this.backendRefs(path.backend, { ...place, host, path: path.path }),
+    };
+  }
+
+  private backendRefs(backend: IngressBackend, located: Located): Fields[] {
+    if (backend.kind !== 'service') {
+      this.obstacles.push(`the backend of ${located.path} is no Service`);
+      return [];
+    }
+    const { raw, spec } = this.ingress;
+    const { name } = backend;
+    const service = this.survey.service(raw.namespace, name);
+    const port = service?.ports.find((one) => one.name === backend.port || one.port === backend.port);
+    const { scheme, protocol } = port === undefined ? { scheme: 'http' } : spokenOf(port);
+    const number = typeof backend.port === 'number' ? backend.port : port?.port;
+    const { loadBalance, timeout, serverMaxBodySize } = spec.settings;
+    const isPlain = spec.nginx === null && loadBalance === 'roundRobin' && timeout === '' && serverMaxBodySize < 0;
+    if (isPlain && scheme === 'http' && number !== undefined) return [{ name, port: number }];
+    if (service?.type === 'ExternalName') {
+      this.obstacles.push(`Service ${name} is of type ExternalName; write a Pipeline with its URL in \`servers\``);
+      return [];
+    }
+    const pool = withSettings(
+      { service: { name, port: backend.port }, ...(protocol === 'http2' ? {} : { timeout: defaultTimeout }) },
+      spec,
+    );
+    const route = spec.nginx?.route;
+    if (scheme === 'https' || route?.pool['serviceScheme'] === 'https') {
+      Object.assign(pool, { tlsVerify: false });
+      this.differences.push(
+        `certificates of Service ${name} are still not verified; see \`tlsVerify\` in its Pipeline`,
+      );
+    }
+    const pipeline =
+      route === undefined
+        ? { filters: [{ name: 'proxy', kind: 'Proxy', pools: [pool] }] }
+        : this.nginxPipeline(route, { backend, pool }, located);
+    return [{ group: pipelineKind.group, kind: 'Pipeline', name: this.nameOf(pipeline, name) }];
+  }
+
+  private nginxPipeline(
+    route: Readonly<Route>,
+    { backend, pool }: { readonly backend: ServiceBackend; readonly pool: Fields },
+    { host, path, pattern, folder }: Located,
+  ): Fields {
+    const { namespace, name } = this.ingress.raw;
+    const access = accessPlace(route, host, path);
+    if (access?.host?.includes('*') === true) {
+      this.obstacles.push('without an exact host, `$host` in `auth-url` would let clients choose the server');
+    }
+    const needs = needsOf(route);
+    const variables = placeValues({ namespace, name }, backend, path);
+    return pipelineOf(route, {
+      pattern: needs.groups || route.rewriteTarget !== '' ? pattern : undefined,
+      folder,
+      access,
+      cookiePath: route.affinity === null ? undefined : path,
+      ingress: route.limits.length > 0 ? name : undefined,
+      variables: Object.fromEntries(needs.variables.map((variable) => [variable, variables[variable]])),
+      matched: true,
+      pools: { proxy: pool },
+    });
+  }
+
+  private nameOf(spec: Fields, service: string): string {
+    const text = JSON.stringify(spec);
+    const known = this.pipelineNames.get(text);
+    if (known !== undefined) return known;
+    const { raw } = this.ingress;
+    const metadata = this.names.take(
+      'Pipeline',
+      raw,
+      service === raw.name ? '' : `-${service.slice(0, 40)}`.replace(/-+$/, ''),
+    );
+    const apiVersion = `${pipelineKind.group}/${pipelineKind.version}`;
+    // JSON drops the fields that are undefined.
+    this.pipelines.push({ apiVersion, kind: 'Pipeline', metadata, spec: JSON.parse(text) });
+    this.pipelineNames.set(text, metadata.name);
+    return metadata.name;
+  }
+}
+
+function usesRegexps({ spec }: ReadIngress, host: string): boolean {
+  const route = spec.nginx?.route;
+  return route !== undefined && (hostsOfIngress(spec).get(host)?.paths ?? []).some(({ path }) => isRegexp(route, path));
+}
+
+function matchOf({ path, pathPrefix, pathRegexp }: PathReading['matches'][number]): Fields {
+  if (path !== undefined) return { path: { type: 'Exact', value: path } };
+  if (pathRegexp === undefined) return { path: { type: 'PathPrefix', value: pathPrefix } };
+  // An expression of ingress-nginx matches the start of the path, and one of a route the whole path.
+  return { path: { type: 'RegularExpression', value: `(?:${pathRegexp}).*` } };
+}

@@ -1,0 +1,68 @@
+// What Ingresses decide together about a host: who has each path, and which certificate it has. Routes have no such
+// dependencies on each other, so the converter writes the outcome into each of them.
+
+import { anyHost, hostsOfIngress, placeKey } from '#operator/compile/ingress/claims.ts';
+import { certifiedHosts, coveredByTls } from '#operator/compile/ingress/tls-hosts.ts';
+import type { IngressSpec } from '#operator/resources/ingress.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { parseObject } from '#operator/resources/parse-object.ts';
+import type { ServiceSpec } from '#operator/resources/service.ts';
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+
+export interface ReadIngress {
+  readonly raw: RawObject;
+  readonly spec: IngressSpec;
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+export interface SurveyedHost {
+  /** Oldest first. */
+  readonly members: ReadIngress[];
+  readonly canaries: ReadIngress[];
+  /** The Ingress that gets the requests, by placeKey(). */
+  readonly winners: Map<string, ReadIngress>;
+  /** `secretName` is `` for the default certificate. */
+  tls: { readonly namespace: string; readonly secretName: string } | null;
+}
+
+export interface Survey {
+  host(name: string): SurveyedHost;
+  service(namespace: string, name: string): ServiceSpec | null;
+}
+
+export const rootKey = placeKey({ type: 'Prefix', path: '/' });
+
+/** `ingresses` are sorted by age. */
+export function surveyOf(ingresses: readonly ReadIngress[], objects: readonly RawObject[]): Survey {
+  const hosts = new Map<string, SurveyedHost>();
+  const host = (name: string): SurveyedHost => {
+    const found = hosts.get(name) ?? { members: [], canaries: [], winners: new Map(), tls: null };
+    hosts.set(name, found);
+    return found;
+  };
+  for (const ingress of ingresses) {
+    const { spec, raw } = ingress;
+    for (const rule of spec.canaryRules ?? []) host(rule.host || anyHost).canaries.push(ingress);
+    for (const [secretName, names] of certifiedHosts(spec)) {
+      for (const name of names) {
+        if (!host(name).tls?.secretName) host(name).tls = { namespace: raw.namespace, secretName };
+      }
+    }
+    for (const [name, { paths, claimed }] of hostsOfIngress(spec)) {
+      if (!claimed) continue;
+      const shared = host(name);
+      shared.members.push(ingress);
+      if (name !== anyHost && coveredByTls(spec, name)) shared.tls ??= { namespace: raw.namespace, secretName: '' };
+      for (const { key } of paths) if (!shared.winners.has(key)) shared.winners.set(key, ingress);
+    }
+  }
+  const services = new Map(objects.filter(({ kind }) => kind === 'Service').map((raw) => [keyOf(raw), raw]));
+  return {
+    host,
+    service(namespace, name) {
+      const raw = services.get(keyOf({ kind: 'Service', namespace, name }));
+      const value = raw === undefined ? null : parseObject(raw).value;
+      return value?.kind === 'Service' ? value.spec : null;
+    },
+  };
+}
