@@ -21,6 +21,7 @@ import { fanOut } from './cluster/fan-out.ts';
 import type { Bench } from './cluster/gateway.ts';
 import { leader } from './cluster/leader.ts';
 import { Pod } from './cluster/pods.ts';
+import { routes } from './cluster/routes.ts';
 import { writes } from './cluster/writes.ts';
 import { lines, markdown, type Outcome } from './cluster/verdict.ts';
 import { webhook } from './cluster/webhook.ts';
@@ -30,6 +31,7 @@ const root = path.join(import.meta.dirname, '..', '..');
 
 /** In this order: the world only grows. */
 const rows: Readonly<Record<string, (bench: Bench) => Promise<Outcome>>> = {
+  routes,
   small: (bench) => coldStart(bench, 1000),
   endpoints,
   fan: fanOut,

@@ -58,7 +58,7 @@ it('answers with converted objects as with the Ingresses', async () => {
       all[request] = await gateway.outcome(host, target, ...fields);
     }
     for (const path of ['/a', '/open']) {
-      const options = { host: '127.0.0.1', port: https, path, ca: authority.certificate, agent: false };
+      const options = { host: '127.0.0.1', port: https, path, ca: authority.ca, agent: false };
       const asked = getWithTls({ ...options, headers: { host: 'safe.test' } });
       const [response] = (await once(asked, 'response')) as [IncomingMessage];
       all[`https ${path}`] = JSON.parse(await text(response)).server;

@@ -1,0 +1,105 @@
+// 1,000 HTTPRoutes with a host and a Service each, on one Gateway of the shared class: the operator's memory, and how long a
+// change takes until the first new answer. The row removes its objects, so that the rows of Ingresses do not read them.
+
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { gatewayController } from '#operator/resources/gateway/placement.ts';
+import { KeptConnection } from '#test/support/answers.ts';
+import { clusterPrograms } from '#test/support/api-server.ts';
+import { accepts } from '#test/bench/processes.ts';
+import { until } from '#test/support/fleet.ts';
+import { type Bench, Gateway, memoryOf, untilBody } from './gateway.ts';
+import { below, type Outcome, quantile, shown } from './verdict.ts';
+import { otherAddress, type World } from './world.ts';
+
+const size = 1000;
+const api = '/apis/gateway.networking.k8s.io/v1';
+
+export async function routes(bench: Bench): Promise<Outcome> {
+  const { world } = bench;
+  const namespace = `${world.prefix}-routes`;
+  await installGatewayCrds(bench.kubeconfig);
+  await using gateway = await Gateway.create(bench, 1, ['--gateway-api=true']);
+  await createRoutes(world, namespace, gateway.port);
+  try {
+    return await measure(bench, gateway, namespace);
+  } finally {
+    for (const path of [
+      `${api}/namespaces/${namespace}/httproutes`,
+      `/api/v1/namespaces/${namespace}/services`,
+      `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`,
+    ]) {
+      await world.client.request({ method: 'DELETE', path, silenceMs: 0 });
+    }
+  }
+}
+
+async function measure({ world, short }: Bench, gateway: Gateway, namespace: string): Promise<Outcome> {
+  const { operator, proxy } = await gateway.start();
+  await until('the listener is open', () => accepts(gateway.port));
+  await using connection = new KeptConnection(gateway.port);
+  for (let i = 0; i < size; i++) await untilBody(connection, world.app(i).host, '200');
+  // The leader is still writing the first status of the routes.
+  await sleep(15_000);
+  const delays: number[] = [];
+  for (let n = 0; n < (short ? 60 : 200); n++) {
+    const { name, host, address } = world.app(((n >> 1) * 7919) % size);
+    const isBack = n % 2 === 1;
+    await world.client.request({
+      method: 'PATCH',
+      path: `${api}/namespaces/${namespace}/httproutes/${name}`,
+      contentType: 'application/json-patch+json',
+      body: [{ op: 'replace', path: '/spec/rules/0/backendRefs/0/name', value: isBack ? name : 'other' }],
+    });
+    delays.push(await untilBody(connection, host, `200 ${isBack ? address : otherAddress}`));
+    await sleep(30);
+  }
+  const title = `${size} HTTPRoutes`;
+  return {
+    verdicts: [
+      below(`${title}: operator`, 200, memoryOf(operator).now, ' MiB'),
+      below(`${title}: one changed, p50`, 30, quantile(delays, 0.5), ' ms'),
+    ],
+    figures: [
+      { what: `${title}: one changed, p99`, value: shown(quantile(delays, 0.99), ' ms') },
+      { what: `${title}: peak of the operator`, value: shown(memoryOf(operator).peak, ' MiB') },
+      { what: `${title}: proxy`, value: shown(memoryOf(proxy).now, ' MiB') },
+    ],
+  };
+}
+
+async function installGatewayCrds(kubeconfig: string): Promise<void> {
+  const suite = execFileSync(join(import.meta.dirname, '../../../hack/cluster/gateway-suite.sh'), { encoding: 'utf8' });
+  const kubectl = join(await clusterPrograms('kubectl'), 'kubectl');
+  execFileSync(kubectl, [
+    '--kubeconfig',
+    kubeconfig,
+    'apply',
+    '--server-side',
+    '-f',
+    join(suite.trim(), 'crds', 'standard'),
+  ]);
+  execFileSync(kubectl, ['--kubeconfig', kubeconfig, 'wait', '--for=condition=Established', 'crd', '--all']);
+}
+
+async function createRoutes(world: World, namespace: string, port: number): Promise<void> {
+  const create = (path: string, kind: string, name: string, spec: object): Promise<void> =>
+    world.create(`${api}/${path}`, { apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name }, spec });
+  await world.create('/api/v1/namespaces', { metadata: { name: namespace } });
+  await create('gatewayclasses', 'GatewayClass', namespace, { controllerName: gatewayController });
+  await create(`namespaces/${namespace}/gateways`, 'Gateway', 'main', {
+    gatewayClassName: namespace,
+    listeners: [{ name: 'http', protocol: 'HTTP', port }],
+  });
+  await world.createBackend(namespace, 'other', [otherAddress]);
+  await world.each(size, async (i) => {
+    const { name, host, address } = world.app(i);
+    await world.createBackend(namespace, name, [address]);
+    await create(`namespaces/${namespace}/httproutes`, 'HTTPRoute', name, {
+      parentRefs: [{ name: 'main' }],
+      hostnames: [host],
+      rules: [{ backendRefs: [{ name, port: 80 }] }],
+    });
+  });
+}
