@@ -30,6 +30,8 @@ const ingresses = [
     { paths: { '~/v1(/|$)(.*)': 'app', '~/v1/deep(/|$)(.*)': 'other' } },
   ),
   nginxIngress('office', { 'whitelist-source-range': '10.0.0.0/8' }),
+  nginxIngress('public', {}, { host: 'part', paths: { '/': 'other', '/a b': 'app' } }),
+  nginxIngress('admin', { 'whitelist-source-range': '10.0.0.0/8' }, { host: 'part', paths: { '/admin': 'app' } }),
   nginxIngress('away', { 'permanent-redirect': 'https://elsewhere.test/' }),
 ];
 
@@ -37,6 +39,7 @@ const requests = [
   ...['/', '/api', '/api/y?q=1', '/apix', '/api/x', '/more', '/more/z'].map((path) => `plain.test ${path}`),
   ...['/old', '/old/', '/old/a?b', '/one'].map((path) => `moved.test ${path}`),
   ...['/v1', '/V1/a', '/v1/deep/b'].map((path) => `cut ${path}`),
+  ...['/', '/a%20b', '/admin', '//admin', '/x/../admin'].map((path) => `part ${path}`),
   'slow.test /',
   'safe.test /a?b',
   'safe.test /open',
@@ -82,7 +85,7 @@ it('answers with converted objects as with the Ingresses', async () => {
     ['ingress', '-f', '-', `--ports=${http},${https}`],
     input,
   );
-  expect([code, err]).toEqual([0, expect.stringContaining('converted 10 of 10')]);
+  expect([code, err]).toEqual([0, expect.stringContaining('converted 12 of 12')]);
   await world.write('objects.yaml', `${manifest(secret)}\n---\n${out}`);
   expect(world.findings('HTTPRoute/default/a')).toEqual([]);
   expect(await answers()).toEqual(before);

@@ -76,9 +76,12 @@ describe('easegress convert ingress', () => {
       [nginxIngress('web', { 'app-root': '/a' }), nginxIngress('b', {}, { host: 'web', paths: { '/b': 'app' } })],
     ],
     [
-      'a host that is partly restricted',
-      'could bypass',
-      [nginxIngress('web', {}), nginxIngress('admin', office, { host: 'web', paths: { '/admin': 'app' } })],
+      'a restricted prefix of characters on a shared host',
+      'needs a regular expression',
+      [
+        nginxIngress('web', office, { paths: { '~/a': 'app' } }),
+        nginxIngress('b', office, { host: 'web', paths: { '~/b': 'app' } }),
+      ],
     ],
   ])('writes nothing for %s, says why, and converts the others', async (_, reason, objects) => {
     const { code, err, names } = await convert([...objects, ingress('z', { rules: [hostRule('z', { '/': 'app' })] })]);

@@ -2,7 +2,6 @@
 // requests that the Ingress refuses, or break the application. A difference is only reported.
 
 import { anyHost, hostsOfIngress } from '#operator/compile/ingress/claims.ts';
-import { restricts } from '#operator/nginx/route.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import type { ReadIngress, Survey, SurveyedHost } from './survey.ts';
 
@@ -44,21 +43,7 @@ function hostObstacles(ingress: ReadIngress, title: string, { members, canaries 
   if (canary !== undefined) {
     found.push(`Ingress ${canary.raw.name} is a canary for ${title}; write a route with weighted \`backendRefs\``);
   }
-  if (members.some((member) => isRestricted(member) && (members.length > 1 || hasPublicPath(member)))) {
-    found.push(
-      `annotations of ingress-nginx restrict a part of ${title}; routes do not normalize paths as it does, so \`//path\` could bypass them`,
-    );
-  }
   return found;
-}
-
-function isRestricted({ spec }: ReadIngress): boolean {
-  return spec.nginx !== null && (spec.closed || restricts(spec.nginx.route));
-}
-
-function hasPublicPath({ spec }: ReadIngress): boolean {
-  const open = spec.nginx?.route.publicPaths ?? [];
-  return spec.rules.some(({ paths }) => paths.some(({ path }) => open.some((start) => path.startsWith(start))));
 }
 
 export function differencesOf({ spec, diagnostics }: ReadIngress): string[] {

@@ -9,9 +9,10 @@ import { placeValues } from '#operator/compile/ingress/nginx-pipelines.ts';
 import { spokenOf } from '#operator/compile/references.ts';
 import { accessPlace } from '#operator/nginx/access.ts';
 import { needsOf, pipelineOf } from '#operator/nginx/pipeline.ts';
-import type { Fields, Route } from '#operator/nginx/route.ts';
+import { type Fields, restricts, type Route } from '#operator/nginx/route.ts';
 import type { IngressBackend, IngressPath } from '#operator/resources/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
+import { normalPath } from '#proxy/primitives/normal-path.ts';
 import type { Names } from './names.ts';
 import { type ReadIngress, rootKey, type Survey } from './survey.ts';
 
@@ -61,16 +62,8 @@ export class RuleWriter {
   }
 
   private rule(host: string, path: IngressPath, hasRegexps: boolean): Fields {
-    const { nginx, settings } = this.ingress.spec;
-    const { rewriteTarget } = settings;
-    const { matches, problem, ...place }: PathReading =
-      nginx === null || rewriteTarget !== '' ? { matches: [plainMatch(path)] } : readPath(path, nginx, hasRegexps);
-    if (problem !== undefined) this.obstacles.push(problem);
-    if (matches.some(({ pathRegexp }) => pathRegexp !== undefined) && this.survey.host(host).members.length > 1) {
-      this.obstacles.push(
-        `${path.path} becomes a regular expression, whose rank among the paths of other Ingresses for ${host} would change; merge them into one Ingress`,
-      );
-    }
+    const { rewriteTarget } = this.ingress.spec.settings;
+    const { matches, ...place } = this.readingOf(host, path, hasRegexps);
     const rewrite =
       path.type === 'Exact'
         ? { type: 'ReplaceFullPath', replaceFullPath: rewriteTarget }
@@ -80,6 +73,25 @@ export class RuleWriter {
       ...(rewriteTarget === '' ? {} : { filters: [{ type: 'URLRewrite', urlRewrite: { path: rewrite } }] }),
       backendRefs: this.backendRefs(path.backend, { ...place, host, path: path.path }),
     };
+  }
+
+  private readingOf(host: string, path: IngressPath, hasRegexps: boolean): PathReading {
+    const { nginx, settings } = this.ingress.spec;
+    const plain = { matches: [plainMatch(path)] };
+    if (!hasRegexps && normalPath(path.path) !== path.path) this.obstacles.push(`${path.path} is no normalized path`);
+    if (nginx === null || settings.rewriteTarget !== '') return plain;
+    const reading = readPath(path, nginx, hasRegexps);
+    if (reading.problem !== undefined) this.obstacles.push(reading.problem);
+    if (reading.matches.every(({ pathRegexp }) => pathRegexp === undefined)) return reading;
+    // In a route, a regular expression comes before all prefixes, whatever its length.
+    if (this.survey.host(host).members.length > 1 && (hasRegexps || restricts(nginx.route))) {
+      this.obstacles.push(
+        `${path.path} needs a regular expression, whose rank among the paths of other Ingresses for ${host} would change; use \`pathType: Prefix\`, or merge the Ingresses`,
+      );
+    }
+    if (hasRegexps) return reading;
+    this.differences.push(`${path.path} now matches whole segments, so it no longer matches ${path.path}x`);
+    return plain;
   }
 
   private backendRefs(backend: IngressBackend, located: Located): Fields[] {
@@ -165,9 +177,14 @@ function usesRegexps({ spec }: ReadIngress, host: string): boolean {
   return route !== undefined && (hostsOfIngress(spec).get(host)?.paths ?? []).some(({ path }) => isRegexp(route, path));
 }
 
-function matchOf({ path, pathPrefix, pathRegexp }: PathReading['matches'][number]): Fields {
-  if (path !== undefined) return { path: { type: 'Exact', value: path } };
-  if (pathRegexp === undefined) return { path: { type: 'PathPrefix', value: pathPrefix } };
+function matchOf({ path, pathPrefix = '/', pathRegexp }: PathReading['matches'][number]): Fields {
+  if (path !== undefined) return { path: { type: 'Exact', value: escaped(path) } };
+  if (pathRegexp === undefined) return { path: { type: 'PathPrefix', value: escaped(pathPrefix) } };
   // An expression of ingress-nginx matches the start of the path, and one of a route the whole path.
   return { path: { type: 'RegularExpression', value: `(?:${pathRegexp}).*` } };
+}
+
+/** The CRD only allows the characters of a URL. */
+function escaped(path: string): string {
+  return encodeURI(path.toWellFormed()).replaceAll(/[?#]/g, encodeURIComponent);
 }
