@@ -87,6 +87,6 @@ it('answers with converted objects as with the Ingresses', async () => {
   );
   expect([code, err]).toEqual([0, expect.stringContaining('converted 12 of 12')]);
   await world.write('objects.yaml', `${manifest(secret)}\n---\n${out}`);
-  expect(world.findings('HTTPRoute/default/a')).toEqual([]);
+  expect(world.findings('HTTPRoute a')).toEqual([]);
   expect(await answers()).toEqual(before);
 });

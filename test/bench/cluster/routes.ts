@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { gatewayController } from '#operator/resources/gateway/placement.ts';
+import { ingressController } from '#operator/resources/ingress-class.ts';
 import { KeptConnection } from '#test/support/answers.ts';
 import { clusterPrograms } from '#test/support/api-server.ts';
 import { accepts } from '#test/bench/processes.ts';
@@ -87,7 +87,7 @@ async function createRoutes(world: World, namespace: string, port: number): Prom
   const create = (path: string, kind: string, name: string, spec: object): Promise<void> =>
     world.create(`${api}/${path}`, { apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name }, spec });
   await world.create('/api/v1/namespaces', { metadata: { name: namespace } });
-  await create('gatewayclasses', 'GatewayClass', namespace, { controllerName: gatewayController });
+  await create('gatewayclasses', 'GatewayClass', namespace, { controllerName: ingressController });
   await create(`namespaces/${namespace}/gateways`, 'Gateway', 'main', {
     gatewayClassName: namespace,
     listeners: [{ name: 'http', protocol: 'HTTP', port }],
