@@ -1,6 +1,6 @@
 // Import rules of the data plane.
 
-import { contract, filterSchemas, type Room } from './room.ts';
+import { contract, type Room } from './room.ts';
 
 export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/primitives': { rooms: [], packages: ['zod'] },
