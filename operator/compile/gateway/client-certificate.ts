@@ -16,7 +16,7 @@ const path = 'spec.tls.backend.clientCertificateRef';
 /** Null if the Gateway names none. Key: `namespace/name` of the Gateway. */
 export const clientCertificateCell: CellKind<ClientCertificate | null> = {
   name: 'client-certificate',
-  level: 1,
+  level: 2,
   same: sameValue,
   compute(key, read) {
     const [namespace = '', name = ''] = key.split('/');
