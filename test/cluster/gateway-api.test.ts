@@ -32,6 +32,23 @@ const chartValues = [
   'gatewayAPI.addresses={10.10.1.240/29}',
 ];
 
+const wholeRun = [
+  '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC',
+  '-usable-address=10.10.1.240',
+  '-unusable-address=10.10.1.239',
+  `-report-output=${reportFile}`,
+  '-organization=megaease',
+  '-project=easegress',
+  '-url=https://github.com/easegress-io/easegress',
+  '-contact=https://github.com/easegress-io/easegress/issues',
+  `-version=${build}`,
+  '-cleanup-base-resources=false',
+];
+
+// Reports of other gateways count this case as core. Version 1.6.3 only runs it with a feature whose other case needs a Service
+// in the Gateway's namespace, so it runs on its own.
+const parametersRun = ['-run-test=GatewayInvalidParametersRef', '-supported-features=Gateway,GatewayInfrastructure'];
+
 interface Results {
   readonly result: string;
   readonly statistics: { readonly Passed: number; readonly Failed: number; readonly Skipped: number };
@@ -39,6 +56,7 @@ interface Results {
 }
 
 let output = '';
+let parametersOutput = '';
 let profiles: readonly { readonly name: string; readonly core: Results; readonly extended?: Results }[] = [];
 
 beforeAll(async () => {
@@ -52,8 +70,9 @@ beforeAll(async () => {
   await command('kubectl', ['wait', '--for=condition=Accepted', 'gatewayclass/suite-separate', '--timeout=60s']);
   await mkdir(join(root, '.reports'), { recursive: true });
   await rm(reportFile, { force: true });
-  output = await runSuite(join(suite, 'conformance'));
-  await writeFile(outputFile, output);
+  output = await runSuite(join(suite, 'conformance'), wholeRun);
+  parametersOutput = await runSuite(join(suite, 'conformance'), parametersRun);
+  await writeFile(outputFile, output + parametersOutput);
   const report = await readFile(reportFile, 'utf8').catch((cause: unknown) => {
     throw new Error(`the suite wrote no report; see ${outputFile}`, { cause });
   });
@@ -89,7 +108,7 @@ async function importTestImages(suite: string): Promise<void> {
 }
 
 /** The exit code is 1 if any case fails. The tests below say which. */
-function runSuite(program: string): Promise<string> {
+function runSuite(program: string, further: readonly string[]): Promise<string> {
   const flags = [
     '-test.run=^TestConformance$',
     '-test.v',
@@ -97,15 +116,7 @@ function runSuite(program: string): Promise<string> {
     '-test.timeout=20m',
     `-kubeconfig=${inject('cluster').kubeconfig}`,
     '-gateway-class=suite-separate',
-    '-conformance-profiles=GATEWAY-HTTP,GATEWAY-GRPC',
-    '-usable-address=10.10.1.240',
-    '-unusable-address=10.10.1.239',
-    `-report-output=${reportFile}`,
-    '-organization=megaease',
-    '-project=easegress',
-    '-url=https://github.com/easegress-io/easegress',
-    '-contact=https://github.com/easegress-io/easegress/issues',
-    `-version=${build}`,
+    ...further,
   ];
   return new Promise((resolve) => {
     execFile(program, flags, { maxBuffer: 2 ** 28 }, (_, stdout, stderr) => resolve(stdout + stderr));
@@ -114,11 +125,15 @@ function runSuite(program: string): Promise<string> {
 
 describe("the Gateway API's conformance suite", () => {
   it.each([
-    ['GATEWAY-HTTP', 37],
-    ['GATEWAY-GRPC', 15],
+    ['GATEWAY-HTTP', 36],
+    ['GATEWAY-GRPC', 14],
   ])('passes the core of %s, %i cases', (profile, count) => {
     const { core } = profiles.find(({ name }) => name === profile) ?? {};
     expect(core).toEqual({ result: 'success', statistics: { Passed: count, Failed: 0, Skipped: 0 } });
+  });
+
+  it('passes GatewayInvalidParametersRef', () => {
+    expect(/--- (\w+): TestConformance\/GatewayInvalidParametersRef /.exec(parametersOutput)?.[1]).toBe('PASS');
   });
 
   it('passes the cases of at least 30 extended features', () => {
