@@ -35,7 +35,6 @@ import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
-import { mostPerNamespace, podPorts } from '#operator/gateways/port-ledger.ts';
 import { knativeBounds } from '#operator/knative/routes.ts';
 import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
@@ -48,6 +47,7 @@ import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
 import { wasmRows } from './wasm-limits.ts';
+import { gatewayRows } from './gateway-limits.ts';
 import { tracingRows } from './tracing-limits.ts';
 
 type Row = readonly [what: string, most: string, setting: string, above: string];
@@ -454,12 +454,7 @@ function objects(): Row[] {
       none,
       '`HostConflict`: the oldest ones are served',
     ],
-    [
-      'ports of Gateways with [their own address](gateway-addresses.md#ports-on-the-proxies): all; of one namespace',
-      [podPorts.last - podPorts.first + 1, mostPerNamespace].map(count).join('; '),
-      none,
-      '`Programmed=False` with `NoResources`; `easegress_operator_gateway_ports`',
-    ],
+    ...gatewayRows,
     [
       'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
       [knativeBounds.hosts, knativeBounds.splits, knativeBounds.rewrites].map(count).join('; '),
