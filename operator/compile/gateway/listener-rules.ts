@@ -10,7 +10,7 @@ export type FieldFault<Reason extends string> = Fault<Reason> & { readonly field
 
 const routeKinds = ['HTTPRoute', 'GRPCRoute'];
 
-export function speaksHttp({ protocol }: GatewayListener): boolean {
+function speaksHttp({ protocol }: GatewayListener): boolean {
   return protocol === 'HTTP' || protocol === 'HTTPS';
 }
 
