@@ -1,7 +1,8 @@
-// The rows of docs/limits.md about the Gateway API.
+// The rows of docs/limits.md about the Gateway API and Knative's routes.
 
 import { mostRoutePaths } from '#operator/compile/gateway/routes.ts';
 import { mostPerNamespace, podPorts } from '#operator/gateways/port-ledger.ts';
+import { knativeBounds } from '#operator/knative/routes.ts';
 
 const count = (value: number): string => value.toLocaleString('en-US');
 
@@ -17,5 +18,11 @@ export const gatewayRows = [
     count(mostRoutePaths),
     'none',
     '`InvalidField`: its matches answer 503',
+  ],
+  [
+    'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
+    [knativeBounds.hosts, knativeBounds.splits, knativeBounds.rewrites].map(count).join('; '),
+    'none',
+    'its hosts answer 503, and it is not ready',
   ],
 ] as const;

@@ -35,7 +35,6 @@ import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
-import { knativeBounds } from '#operator/knative/routes.ts';
 import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
@@ -455,12 +454,6 @@ function objects(): Row[] {
       '`HostConflict`: the oldest ones are served',
     ],
     ...gatewayRows,
-    [
-      'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
-      [knativeBounds.hosts, knativeBounds.splits, knativeBounds.rewrites].map(count).join('; '),
-      none,
-      'its hosts answer 503, and it is not ready',
-    ],
   ];
 }
 
