@@ -55,11 +55,22 @@ export function askListeners(
     return {
       url: `${scheme}://${authority}${target}`,
       ...explanation,
+      ...withoutBackend(explanation),
       ...(functions.length === 0 ? {} : { functions }),
     };
   });
   const claimed = answers.filter(({ owner }) => owner !== null);
   return claimed.length > 0 ? claimed : answers;
+}
+
+/** A rule of the Gateway API without a valid backend still has a pipeline, which ends in an error. */
+function withoutBackend({ pipeline }: Explanation): Partial<Pick<Explanation, 'status' | 'answer'>> {
+  const [, kind] = pipeline?.name.split('/') ?? [];
+  if ((kind !== 'HTTPRoute' && kind !== 'GRPCRoute') || pipeline?.flow.at(-1) !== 'no-backend (Mock)') return {};
+  // A Pipeline among the filters may answer the request itself.
+  if (pipeline.flow.some((step) => step.includes(' ['))) return {};
+  const status = kind === 'GRPCRoute' ? 503 : 500;
+  return { status, answer: `${status}: the rule is invalid or has no valid backend` };
 }
 
 /** The host that the request is for, without a port. */

@@ -150,6 +150,9 @@ function targetText({ pipeline, target }: Answer): string | null {
   if (pipeline?.name.startsWith('pipeline/FunctionSpec/') === true && pipeline.flow.length > 1) {
     return `${target}, unless the filters before the function change or refuse the request`;
   }
+  if (/^pipeline\/(?:HTTP|GRPC)Route\//.test(pipeline?.name ?? '') && (pipeline?.flow.length ?? 0) > 1) {
+    return `${target}, unless the filters of the rule change or refuse the request`;
+  }
   return filtered ? `${target}, unless its annotations rewrite, redirect or refuse the request` : target;
 }
 

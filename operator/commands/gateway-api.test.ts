@@ -57,6 +57,17 @@ describe('commands and the Gateway API', () => {
     expect(out).toContain(leftAlone);
   });
 
+  it('validate only warns of similar kinds that are not read', async () => {
+    const istio = { ...object('Gateway', 'istio', {}), apiVersion: 'networking.istio.io/v1' };
+    const { code, out } = await run(validate, istio, object('TCPRoute', 'tcp', {}));
+    expect([code, out.match(/\[ForeignKind\]/g)?.length]).toEqual([0, 2]);
+  });
+
+  it('explain fails for a rule without a valid backend', async () => {
+    const { code, out } = await explained('broken.test/', route('broken', 'ours', 'missing'));
+    expect([code, out]).toEqual([1, expect.stringContaining('500: the rule is invalid or has no valid backend')]);
+  });
+
   it('status shows the reasons of the specification', async () => {
     expect((await run(statusCommand)).code).toBe(0);
     const { code, out } = await run(statusCommand, route('broken', 'ours', 'missing'));
@@ -72,6 +83,13 @@ describe('commands and the Gateway API', () => {
     expect([code, out]).toEqual([0, expect.stringContaining('HTTPRoute default/shop')]);
     expect((await explained('foreign.test/')).out).toContain(leftAlone);
     expect((await explained('lost.test/', route('lost', 'ourz'))).out).toContain('default/ourz');
+  });
+
+  it('explain does not promise the target of a rule with filters', async () => {
+    const filters = [{ type: 'URLRewrite', urlRewrite: { path: { type: 'ReplaceFullPath', replaceFullPath: '/b' } } }];
+    const rules = [{ filters, backendRefs: [{ name: 'web', port: 80 }] }];
+    const rewriting = object('HTTPRoute', 'new', { ...route('new', 'ours').spec, rules });
+    expect((await explained('new.test/a', rewriting)).out).toContain('/a, unless the filters of the rule change');
   });
 
   it("explain finds a Gateway with its own address by its listener's port", () => {

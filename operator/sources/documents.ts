@@ -11,6 +11,7 @@ import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf } from '#proxy/primitives/shape.ts';
+import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
 import { kindStated, ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
 import { translatedFields } from '#operator/resources/easegress-fields.ts';
@@ -61,6 +62,7 @@ export function readDocument(value: unknown, location: string): DocumentReading 
     return readAll(items, location);
   }
   if (kind === 'GRPCServer' && value['apiVersion'] === undefined) return readGrpcServer(value, location);
+  if (isOthersKind(kind, value['apiVersion'])) return foreignKind(kind, String(value['apiVersion']));
   const known = kindStated(kind, value['apiVersion']);
   if (known === undefined) {
     const listed = kind.endsWith('List') && (kind === 'List' || resourceKindsByName.has(kind.slice(0, -'List'.length)));
@@ -91,6 +93,20 @@ function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown
   return items.map((item: unknown) => (isMapping(item) ? { ...shared, ...item } : item));
 }
 
+/** Istio and Linkerd use names of the Gateway API in their own groups, and its TCPRoute resembles HTTPRoute. */
+function isOthersKind(kind: string, apiVersion: unknown): boolean {
+  if (typeof apiVersion !== 'string' || !apiVersion.includes('/') || apiVersion.startsWith(`${ownGroup}/`))
+    return false;
+  if (apiVersion.startsWith(`${gatewayGroup}/`)) return /^(?:TCP|UDP|TLS)Route$/.test(kind);
+  const similar = resourceKindsByName.has(kind) ? kind : nearest(kind, statedKinds);
+  return resourceKindsByName.get(similar ?? '')?.feature === 'gatewayAPI';
+}
+
+function foreignKind(kind: string, apiVersion: string): DocumentReading {
+  const message = `${kind.slice(0, 80)} of ${apiVersion.slice(0, 80)} is not a kind that this gateway reads; it is ignored`;
+  return refuse('ForeignKind', message, kind);
+}
+
 /** Kinds of other programs, such as Deployment, are ignored. A misspelt kind of ours is an error. */
 function unknownKind(kind: string, apiVersion: unknown): DocumentReading {
   const called = kind.slice(0, 80);
@@ -100,8 +116,7 @@ function unknownKind(kind: string, apiVersion: unknown): DocumentReading {
   }
   const near = nearest(kind, statedKinds);
   if (near === null && typeof apiVersion === 'string' && !apiVersion.startsWith(`${ownGroup}/`)) {
-    const message = `${called} of ${apiVersion.slice(0, 80)} is not a kind that this gateway reads; it is ignored`;
-    return refuse('ForeignKind', message, kind);
+    return foreignKind(kind, apiVersion);
   }
   const hint = near === null ? `expected one of ${statedKinds.join(', ')}` : `did you mean \`${near}\`?`;
   return refuse('UnknownKind', `there is no kind ${JSON.stringify(called)}; ${hint}`, kind);
