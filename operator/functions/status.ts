@@ -40,7 +40,7 @@ const no = (reason: string, message: string): Verdict => ({ status: 'False', rea
 const deploying = (message: string): Verdict => ({ status: 'Unknown', reason: 'Deploying', message });
 const stopped = no('Stopped', 'The function is stopped; set `state: running` to start it.');
 
-export function functionStatus(facts: FunctionFacts): Required<Described> {
+export function functionStatus(facts: FunctionFacts): Required<Pick<Described, 'conditions' | 'fields'>> {
   const { known, input, instances, urls } = facts;
   const { spec, revisions } = known;
   const common = conditionsOf(input);
