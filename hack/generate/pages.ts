@@ -2,7 +2,7 @@
 
 import { diagnosticCodes } from '#proxy/contract/diagnostics.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { clusterKinds, ownGroup, resourceKinds } from '#operator/resources/index.ts';
+import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import { fieldTable, table } from './markdown.ts';
 import { folderOf } from './names.ts';
 
@@ -12,7 +12,7 @@ export function resourcesPage(): string {
   const sections = resourceKinds
     .filter((kind) => kind.group === ownGroup)
     .map((kind) => `## ${kind.kind}\n\n${kind.description}\n\n${fieldTable(kind.schema)}`);
-  const read = clusterKinds
+  const read = resourceKinds
     .filter((kind) => kind.group !== ownGroup)
     .map((kind) => [
       kind.apiKind ?? kind.kind,

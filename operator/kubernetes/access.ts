@@ -2,7 +2,7 @@
 // table, and a test removes each permission in turn to see what breaks. Proxies have no permissions.
 
 import { configMapKind } from '#operator/resources/config-map.ts';
-import { clusterKinds, ownGroup, resourceKinds } from '#operator/resources/index.ts';
+import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
 
@@ -27,7 +27,7 @@ export interface AccessRule {
 }
 
 /** The rules for functions are in function-access.ts. */
-const readers = clusterKinds.filter(({ feature }) => feature === undefined || feature === 'configMaps').map(readerOf);
+const readers = resourceKinds.filter(({ feature }) => feature === undefined || feature === 'configMaps').map(readerOf);
 const own = resourceKinds.filter(({ group }) => group === ownGroup);
 
 export const accessRules: readonly AccessRule[] = [

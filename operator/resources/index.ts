@@ -45,9 +45,6 @@ export const resourceKinds: readonly ResourceKind[] = [
   namespaceKind,
 ];
 
-/** Kinds that are read from a cluster. */
-export const clusterKinds: readonly ResourceKind[] = resourceKinds;
-
 export const ownGroup = 'easegress.megaease.com';
 
 /** By kind. */

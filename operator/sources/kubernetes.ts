@@ -21,7 +21,7 @@ import type { Clock } from '#proxy/process/clock.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
 import { gatewayReferences } from '#operator/resources/gateway/references.ts';
-import { clusterKinds, ownGroup } from '#operator/resources/index.ts';
+import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating } from '#operator/resources/namespace.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
@@ -138,7 +138,7 @@ class ClusterSource implements KubernetesSource {
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void> {
     if (this.ended.signal.aborted) return this.first.promise;
     this.listener = listener;
-    const { namespaces, configMaps = false, gatewayApi = false, kinds = clusterKinds } = this.options;
+    const { namespaces, configMaps = false, gatewayApi = false, kinds = resourceKinds } = this.options;
     for (const kind of kinds) {
       if (kind.feature === 'configMaps' && !configMaps && !gatewayApi) continue;
       if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;

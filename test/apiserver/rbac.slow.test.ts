@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { accessRules, type AccessRule } from '#operator/kubernetes/access.ts';
-import { clusterKinds } from '#operator/resources/index.ts';
+import { resourceKinds } from '#operator/resources/index.ts';
 import { startApiServer, installCrds, type OwnApiServer } from '#test/support/api-server.ts';
 import { ClusterFleet, release } from '#test/support/cluster-fleet.ts';
 import { until, type Member } from '#test/support/fleet.ts';
@@ -139,7 +139,7 @@ const aboutProxies = ({ scope, resources: [resource = ''], feature }: AccessRule
 
 const isOptional = ({ scope, group, resources }: AccessRule): boolean =>
   scope !== 'own' &&
-  clusterKinds.some((kind) => kind.optional !== undefined && kind.group === group && resources.includes(kind.plural));
+  resourceKinds.some((kind) => kind.optional !== undefined && kind.group === group && resources.includes(kind.plural));
 
 /** It is sent something that it never acknowledges. */
 async function hang({ child }: Member, { watched }: World): Promise<void> {

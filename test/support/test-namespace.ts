@@ -121,8 +121,8 @@ export class TestNamespace implements Disposable {
   }
 }
 
-const clusterKinds: ReadonlySet<string> = new Set(['CustomResourceDefinition', 'ClusterRole', 'ClusterRoleBinding']);
+const resourceKinds: ReadonlySet<string> = new Set(['CustomResourceDefinition', 'ClusterRole', 'ClusterRoleBinding']);
 
 function isOfCluster(kind: string): boolean {
-  return clusterKinds.has(kind) || resourceKindsByName.get(kind)?.scope === 'Cluster';
+  return resourceKinds.has(kind) || resourceKindsByName.get(kind)?.scope === 'Cluster';
 }

@@ -96,5 +96,4 @@ export type HeaderModifier = z.infer<typeof headerModifierSchema>;
 export type PathModifier = z.infer<typeof pathModifierSchema>;
 export type MirrorFilter = z.infer<typeof mirrorSchema>;
 export type RedirectFilter = z.infer<typeof redirectSchema>;
-export type RewriteFilter = z.infer<typeof rewriteSchema>;
 export type CorsFilter = z.infer<typeof corsSchema>;

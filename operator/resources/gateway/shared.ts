@@ -44,9 +44,7 @@ export const parentRefSchema = z.strictObject({
   port: port.optional(),
 });
 
-export type LocalRef = z.infer<typeof localRefSchema>;
 export type ObjectRef = z.infer<typeof objectRefSchema>;
-export type BackendObjectRef = z.infer<typeof backendObjectRefSchema>;
 export type ParentRef = z.infer<typeof parentRefSchema>;
 
 /** An object or rule that stays known although it is invalid, so that it fails closed and gets a status. */
