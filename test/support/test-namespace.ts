@@ -121,8 +121,8 @@ export class TestNamespace implements Disposable {
   }
 }
 
-const resourceKinds: ReadonlySet<string> = new Set(['CustomResourceDefinition', 'ClusterRole', 'ClusterRoleBinding']);
+const clusterKinds: ReadonlySet<string> = new Set(['CustomResourceDefinition', 'ClusterRole', 'ClusterRoleBinding']);
 
 function isOfCluster(kind: string): boolean {
-  return resourceKinds.has(kind) || resourceKindsByName.get(kind)?.scope === 'Cluster';
+  return clusterKinds.has(kind) || resourceKindsByName.get(kind)?.scope === 'Cluster';
 }
