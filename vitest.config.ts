@@ -70,15 +70,10 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      {
-        test: {
-          name: 'observability',
-          ...shared,
-          include: ['test/observability/**/*.test.ts'],
-          ...longPatience,
-          maxWorkers: 2,
-        },
-      },
+      // These need third-party programs, so only `.ci/run --all` runs them.
+      ...['observability', 'registries'].map((name) => ({
+        test: { name, ...shared, include: [`test/${name}/**/*.test.ts`], ...longPatience, maxWorkers: 2 },
+      })),
       {
         test: {
           name: 'chart',
