@@ -13,7 +13,7 @@ const maxBytes = 200 * 1024;
  * Without `--wait`, helm creates `extraObjects` whether or not their CRDs are served yet. The time that the API server needs
  * grows with the number of fields, not with their descriptions. First installations failed with 500 fields.
  */
-const maxFields = 400;
+const maxFields = 430;
 
 const bundleAnnotation = 'easegress.megaease.com/bundle-version';
 
