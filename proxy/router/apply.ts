@@ -24,6 +24,7 @@ export function applyRoute<T>(match: RouteMatch<T>, request: RequestHead, realIp
     const { version, peer } = client;
     setHeaders(match, path, { head: request, realIp, version, captures: match.captures, tls: peer.tls });
   }
+  if (match.sendsText) request.target = escapePath(match.text) + rawQueryOf(request.target);
   if (path.rewriteTarget !== '') request.target = rewritten(match, path, request.target);
 }
 

@@ -68,6 +68,8 @@ beforeAll(async () => {
       to('exact', '/won'),
       to('exact', '/old', { queryParams: [{ name: 'new', value: '1' }] }),
     ),
+    ingress('open', { rules: [hostRule('open.d.test', { '/': 'ingress', '/public': 'ingress' })] }),
+    route('admin', 'http', ['open.d.test'], to('exact', '/admin')),
     route('wild', 'http', ['*.b.test'], to('wild', '/wild'), to('wild', '/api/deeper'), to('wild', '/old/deeper')),
     route('any', 'http', [], to('any', '/any'), to('any', '/b%C3%BCcher'), to('any', '/post', { method: 'POST' })),
     route('all', 'all', [], to('any', '/')),
@@ -109,12 +111,28 @@ describe('routes and Ingresses on one port', () => {
     ['fall back to an Ingress with a wildcard', 'x.c.test', '/other', 'ingress'],
     ['match several labels with a wildcard', 'x.y.b.test', '/wild', 'wild'],
     ['compare normalized paths', 'half.b.test', '/any/..//%61pi', 'exact'],
+    ['let no spelling lead past a route', 'open.d.test', '/../admin', 400],
+    ['let no spelling lead past a route', 'open.d.test', '/public/../admin', 'exact'],
+    ['let no spelling lead past an Ingress', 'half.b.test', '/api//old', 'ingress'],
+    ['leave the paths of other hosts alone', 'y.c.test', '/../a', 'ingress'],
     ['compare decoded paths', 'other.test', '/b%c3%bccher', 'any'],
     ['answer 404 for another method', 'other.test', '/post', 404],
     ['leave an HTTPServer its whole host', 'web.b.test', '/wild', 404],
     ['leave an HTTPServer its whole host', 'web.b.test', '/', 'web'],
   ])('%s: %s%s', async (_, host, target, expected) => {
     expect(await served(ports.http, host, target)).toBe(expected);
+  });
+});
+
+describe('a backend', () => {
+  it.each([
+    ['other.test', '/admin/..%2Fany/a%3Fb?c=/../d', '/any/a%3Fb?c=/../d'],
+    ['open.d.test', '/admin/../public', '/public'],
+    ['other.test', '/any//a%2Fb..', '/any//a%2Fb..'],
+    ['y.c.test', '/a/../b', '/a/../b'],
+  ])('gets no `..` that routes have resolved: %s%s', async (host, target, expected) => {
+    const { body } = await world.ask(ports.http, get(target, host));
+    expect(body).toContain(JSON.stringify(expected));
   });
 });
 
