@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Installs Apache ZooKeeper outside the tree and prints its class path. Safe to run again. It comes in Debian's packages,
+# which are unpacked and not installed.
+set -euo pipefail
+
+cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/zookeeper"
+packages="libzookeeper-java libcommons-cli-java libcommons-io-java libdropwizard-metrics-java libnetty-java
+  libjctools-java libslf4j-java libsnappy-java"
+command -v java >/dev/null || { echo 'ZooKeeper needs java, which is not installed' >&2; exit 1; }
+if ! [ -e "$cache/complete" ]; then
+  command -v apt-get >/dev/null || { echo 'ZooKeeper is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
+  mkdir -p "$cache/unpacked"
+  cd "$cache"
+  # shellcheck disable=SC2086 -- a list
+  download() { apt-get -qq -o APT::Sandbox::User=root download $packages >&2; }
+  download || { apt-get update -qq >&2 && download; }
+  for package in *.deb; do dpkg-deb -x "$package" unpacked; done
+  rm -f ./*.deb
+  touch complete
+fi
+jars=("$cache"/unpacked/usr/share/java/{zookeeper,zookeeper-jute,commons-cli,commons-io,metrics-core,jctools-core,snappy-java}.jar)
+jars+=("$cache"/unpacked/usr/share/java/{slf4j-{api,simple},netty-{buffer,codec,common,handler,resolver,transport}}.jar)
+jars+=("$cache"/unpacked/usr/share/java/netty-transport-{native-epoll,native-unix-common}.jar)
+(IFS=:; echo "${jars[*]}")
