@@ -110,6 +110,20 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
+  // Watches service registries, and announces Services in them.
+  'operator/registries': {
+    rooms: [
+      'operator/compile',
+      'operator/kubernetes',
+      'operator/resources',
+      'operator/sources/object-event.ts',
+      'operator/status',
+      'operator/store',
+      'proxy/process',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   'operator/publish': {
     rooms: ['operator/compile/result.ts', 'operator/status/acks.ts', 'proxy/process', ...contract],
     packages: ['zod'],

@@ -1,0 +1,107 @@
+// What a driver does for one product, and what it gets. A driver only speaks its protocol. Back-off, rotation of
+// endpoints, confirmation of sudden loss, validation, bounds, status and metrics are in watcher.ts.
+
+import type { Link } from './link.ts';
+
+/** A routable instance as the registry lists it. Instances with an unusable address or port are dropped later. */
+export interface Instance {
+  readonly id: string;
+  /** An IP address or a host name. */
+  readonly address: string;
+  readonly port: number;
+  /** Absent = `http`. */
+  readonly scheme?: 'http' | 'https' | undefined;
+  /** Relative to the other instances, on any scale. Absent or 0 = the usual share. */
+  readonly weight?: number | undefined;
+  readonly tags?: readonly string[] | undefined;
+}
+
+/** Where a driver delivers what it sees. */
+export interface Watch {
+  /** The services that pools name now, as they write them. */
+  readonly services: ReadonlySet<string>;
+  /** Calls `listener` after `services` has changed, until the link closes. */
+  onServices(listener: () => void): void;
+  /**
+   * All routable instances of a service; none if the registry does not know it. Each session reports every service once,
+   * and then after changes. Repeats are cheap, and other services are ignored. An error is never an empty list.
+   */
+  report(service: string, instances: readonly Instance[]): void;
+  /** This service cannot be read, but others can. It is stale until its next report. */
+  fail(service: string, error: unknown): void;
+  /** The registry has answered properly. A report implies it. */
+  alive(): void;
+}
+
+/** An instance that the gateway writes to a registry. */
+export interface Announcement extends Instance {
+  readonly service: string;
+}
+
+/** `owner` marks what this gateway has written for one ServiceRegistry. Nothing written needs a heartbeat. */
+export interface Announcer {
+  /** Everything that has the mark, in all services. */
+  list(link: Link, owner: string): Promise<readonly Announcement[]>;
+  /** Creates or replaces it. */
+  put(link: Link, owner: string, announcement: Announcement): Promise<void>;
+  /** Succeeds if it is already gone. */
+  remove(link: Link, owner: string, announcement: Announcement): Promise<void>;
+}
+
+export interface Driver {
+  /**
+   * One session with one endpoint. It starts with a full read and runs until `link.signal` aborts. If it rejects, the
+   * last state stays and a new session follows after a back-off. If it resolves, a new session follows shortly.
+   */
+  watch(link: Link, watch: Watch): Promise<void>;
+  /** Reads a service afresh, on the link of the running session. It confirms a sudden loss of instances. */
+  read(link: Link, service: string): Promise<readonly Instance[]>;
+  readonly announcer: Announcer;
+}
+
+/** The reason of the condition `Ready`. */
+export type FailureReason = 'Unreachable' | 'Unauthorized' | 'TLSFailed' | 'BadResponse' | 'AddressRefused';
+
+/** The message appears in status and logs, so it has no credentials and no response bodies. */
+export class RegistryError extends Error {
+  readonly reason: FailureReason;
+
+  constructor(reason: FailureReason, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.reason = reason;
+  }
+}
+
+/**
+ * For registries with one request or subscription per service. Runs `follow` for each service, and aborts its signal when
+ * no pool names it any more. Rejects as soon as one of them does, and resolves when the link closes.
+ */
+export function eachService(
+  link: Pick<Link, 'signal'>,
+  watch: Watch,
+  follow: (service: string, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const running = new Map<string, AbortController>();
+  const update = (): void => {
+    const wanted = link.signal.aborted ? new Set<string>() : watch.services;
+    for (const [service, own] of running) {
+      if (wanted.has(service)) continue;
+      running.delete(service);
+      own.abort();
+    }
+    for (const service of wanted) {
+      if (running.has(service)) continue;
+      const own = new AbortController();
+      running.set(service, own);
+      follow(service, own.signal).catch((error: unknown) => {
+        if (!own.signal.aborted) reject(error);
+      });
+    }
+    if (link.signal.aborted) resolve();
+  };
+  watch.onServices(update);
+  link.signal.addEventListener('abort', update, { once: true });
+  update();
+  return promise;
+}

@@ -1,0 +1,19 @@
+// The fields of a ServiceRegistry that only Consul, Eureka or Nacos has.
+
+import { z } from 'zod';
+import { flag, list, requiredText, text } from '#proxy/primitives/fields.ts';
+
+export const consulSettings = z.strictObject({
+  datacenter: text('Datacenter. Default: that of the agent.', 253).optional(),
+  namespace: text('Namespace in Consul Enterprise.', 253).optional(),
+  serviceTags: list(requiredText('A tag.', 256), 64, 'Uses only instances that have all of these tags.').default([]),
+});
+
+export const eurekaSettings = z.strictObject({
+  preferIpAddress: flag('Connects to the IP address of an instance instead of its host name.').default(true),
+});
+
+export const nacosSettings = z.strictObject({
+  namespace: text('ID of the namespace in Nacos.', 253).default('public'),
+  group: text('Group of services whose name does not start with `<group>@@`.', 253).default('DEFAULT_GROUP'),
+});
