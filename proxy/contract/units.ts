@@ -18,6 +18,7 @@ import { z } from 'zod';
 import { accessLogContent } from './access-log.ts';
 import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
+import { meshFields } from './mesh-identity.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 import { pathTracing, tracingContent } from './tracing.ts';
@@ -79,10 +80,8 @@ const listenerContent = z.strictObject({
   maxConnections: z.number().int().min(1),
   /** Set if and only if the listener serves https. */
   tls: tlsContent.optional(),
-  /**
-   * Addresses and networks whose forwarding headers are trusted. This and the next field default to the process
-   * settings.
-   */
+  meshTls: meshFields.listener,
+  /** Networks whose forwarding headers are trusted. This and the next field default to the process settings. */
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
   proxyProtocolFrom: strings.optional(),
@@ -171,6 +170,7 @@ export const pathContent = z.strictObject({
   matchAllHeader: z.boolean(),
   queries: z.array(valueCondition),
   matchAllQuery: z.boolean(),
+  callers: meshFields.callers,
   /** The path takes `weight` of every `weight + rest` requests that match it, at random. The others go on to later paths. */
   share: z
     .strictObject({ weight: z.number().int().min(1), rest: z.number().int().min(0) })
@@ -316,6 +316,7 @@ const upstreamTls = z.strictObject({
    * SPIFFE ID. Any other is a DNS name.
    */
   subjectAltNames: strings.min(1).optional().meta({ since: 14, protects: true }),
+  mesh: meshFields.upstream,
 });
 
 /** When no request is sent any more because too many have failed or were slow. Rates in percent, both inclusive. */

@@ -1,0 +1,86 @@
+// Identities of the mesh: their names, their fields in units, and the request by which a proxy gets its certificate. The
+// key and the certificate belong to the process and are never part of a unit, so all instances of a service share a view.
+
+import { z } from 'zod';
+
+const trustDomain = 'spiffe://cluster.local';
+
+/** The SPIFFE ID of the sidecars that run with this ServiceAccount. */
+export function workloadId(namespace: string, serviceAccount: string): string {
+  return `${trustDomain}/ns/${namespace}/sa/${serviceAccount}`;
+}
+
+/** The SPIFFE ID of the gateway's proxies. No ServiceAccount can have it. */
+export const gatewayId = `${trustDomain}/gateway`;
+
+/** Stands for a caller without a certificate. */
+export const anonymousCaller = '';
+
+/** The audience of the ServiceAccount token of a sidecar. */
+export const sidecarTokenAudience = 'easegress-mesh';
+
+const protecting = { since: 14, protects: true };
+
+export const meshFields = {
+  /** Of an `http` listener: it accepts mutual TLS with the mesh's certificates. `permissive` also accepts cleartext. */
+  listener: z.enum(['permissive', 'strict']).optional().meta(protecting),
+  /** Of a path: it only exists for callers with one of these SPIFFE IDs. Other requests go on to later paths. */
+  callers: z.array(z.string()).optional().meta(protecting),
+  /** Of an upstream's TLS: it presents the certificate of the process, and only trusts the roots of the mesh. */
+  upstream: z.literal(true).optional().meta(protecting),
+};
+
+/** `tls` of an upstream whose servers must have one of these IDs. Their scheme must be `https`. */
+export function meshUpstreamTls(ids: readonly string[]) {
+  return { verify: true, ca: '', certificate: '', key: '', mesh: true as const, subjectAltNames: [...ids] };
+}
+
+export interface MeshService {
+  readonly namespace: string;
+  readonly service: string;
+}
+
+/** What a sidecar presents to the operator: its token, and the service that it asks to be. */
+export function sidecarBearer({ namespace, service }: MeshService, token: string): string {
+  return `mesh/${namespace}/${service}/${token}`;
+}
+
+/** Null if it is not that of a sidecar. Nothing in the result has been verified. */
+export function readSidecarBearer(bearer: string): (MeshService & { readonly token: string }) | null {
+  const [, namespace, service, token] = /^mesh\/([a-z0-9-]{1,63})\/([\w.-]{1,253})\/(.+)$/.exec(bearer) ?? [];
+  return namespace === undefined || service === undefined || token === undefined ? null : { namespace, service, token };
+}
+
+/** On the push port. The stream carries one request and one response, framed like push messages. */
+export const signingPath = '/mesh/v1/certificate';
+
+/** Other fields are ignored: the verified token alone decides what the certificate says. */
+export const signingRequest = z.object({
+  type: z.literal('sign'),
+  /** PEM, ECDSA P-256. */
+  publicKey: z.string().max(1024),
+});
+
+export const signingResponse = z.discriminatedUnion('type', [
+  z.object({
+    type: z.literal('signed'),
+    /** PEM: the leaf, then its chain. */
+    certificate: z.string(),
+    /** PEM: the roots of the mesh. There are two during a rotation. */
+    roots: z.string(),
+    /** PEM: the current CAs of the operator. */
+    operatorCa: z.string(),
+    /** Relative, so that the clocks need not agree. */
+    validForMs: z.number().positive(),
+  }),
+  z.object({ type: z.literal('refused'), reason: z.string() }),
+]);
+export type SigningResponse = z.infer<typeof signingResponse>;
+
+/** What a process needs for mutual TLS, all as PEM. */
+export interface MeshCredentials {
+  readonly certificate: string;
+  /** Secret. */
+  readonly key: string;
+  readonly roots: string;
+}
