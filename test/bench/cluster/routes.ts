@@ -4,11 +4,14 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { accessRules, gatewayApiRules } from '#operator/kubernetes/access.ts';
 import { ingressController } from '#operator/resources/ingress-class.ts';
 import { KeptConnection } from '#test/support/answers.ts';
 import { clusterPrograms } from '#test/support/api-server.ts';
 import { accepts } from '#test/bench/processes.ts';
+import { release } from '#test/support/cluster-fleet.ts';
 import { until } from '#test/support/fleet.ts';
+import { grantRoles } from '#test/support/granted-roles.ts';
 import { type Bench, Gateway, memoryOf, untilBody } from './gateway.ts';
 import { below, type Outcome, quantile, shown } from './verdict.ts';
 import { otherAddress, type World } from './world.ts';
@@ -21,6 +24,12 @@ export async function routes(bench: Bench): Promise<Outcome> {
   const namespace = `${world.prefix}-routes`;
   await installGatewayCrds(bench.kubeconfig);
   await using gateway = await Gateway.create(bench, 1, ['--gateway-api=true']);
+  await grantRoles({
+    rules: [...accessRules, ...gatewayApiRules],
+    release,
+    own: gateway.cluster.namespace,
+    watched: null,
+  });
   await createRoutes(world, namespace, gateway.port);
   try {
     return await measure(bench, gateway, namespace);
