@@ -17,6 +17,7 @@ const usage = `easegress: a service gateway
   easegress operator --kubernetes   run the control plane with the objects of a cluster
   easegress proxy --operator ADDR   run the data plane: serve traffic
   easegress runner --operator ADDR  run the inline functions of a namespace
+  easegress sidecar --service NAME  run beside a program, and connect it to the mesh
   easegress validate -f PATH        list all problems with objects
   easegress compile -f PATH         print the units that proxies would receive
   easegress status                  show which objects are served, and which proxies are behind
@@ -43,6 +44,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   operator: runOperatorCommand,
   proxy: runProxyCommand,
   runner: runRunnerCommand,
+  sidecar: runSidecarCommand,
   validate: async (argv) => (await import('./commands/validate.ts')).validate(argv, terminal),
   compile: async (argv) => (await import('./commands/compile.ts')).compileCommand(argv, terminal),
   status: async (argv) => (await import('./commands/status.ts')).statusCommand(argv, terminal),
@@ -155,6 +157,15 @@ async function runRunnerCommand(argv: readonly string[]): Promise<number> {
   return runRunner(settings);
 }
 
+async function runSidecarCommand(argv: readonly string[]): Promise<number> {
+  const { readSidecarSettings } = await import('#proxy/sidecar/settings.ts');
+  const settings = readSidecarSettings(argv, process.env);
+  await speak(settings);
+  const { runSidecar } = await import('#proxy/sidecar/main.ts');
+  await runSidecar(settings);
+  return 0;
+}
+
 async function runConsoleCommand(argv: readonly string[]): Promise<number> {
   const { consoleCommand } = await import('./commands/console.ts');
   const { onShutdown } = await import('#proxy/process/shutdown.ts');
@@ -258,12 +269,14 @@ async function showHelp(argv: readonly string[]): Promise<number> {
   const { ingressSettingsSchema } = await import('./settings/ingress.ts');
   const { proxySettingsSchema } = await import('#proxy/settings.ts');
   const { runnerSettingsSchema } = await import('#proxy/runner/settings.ts');
+  const { sidecarSettingsSchema } = await import('#proxy/sidecar/settings.ts');
   const { commandHelp } = await import('./commands/help.ts');
   const { atTerminal } = await import('./settings/run-environment.ts');
   const flags: Readonly<Record<string, string>> = {
     operator: describeFlags(operatorSettingsSchema),
     proxy: describeFlags(proxySettingsSchema),
     runner: describeFlags(runnerSettingsSchema),
+    sidecar: describeFlags(sidecarSettingsSchema),
     run: `${describeFlags(ingressSettingsSchema.extend(besideProxySettings.shape).extend(proxySettingsSchema.shape), {
       without: remoteSettings,
       first: [['-f, --files PATH', 'folder or file with manifests']],

@@ -36,7 +36,8 @@ import { answerAboutRequests } from '#proxy/sample/questions.ts';
 import { fileSource } from '#proxy/sources/file.ts';
 import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
-import type { UnitSource } from '#proxy/sources/source.ts';
+import type { UnitSink, UnitSource } from '#proxy/sources/source.ts';
+import type { ProxySelf } from '#proxy/sources/stream-conversation.ts';
 import { StreamSource, streamSource } from '#proxy/sources/stream.ts';
 import { registerSpanMetrics } from '#proxy/tracing/span-metrics.ts';
 import type { ProxySettings } from './settings.ts';
@@ -45,6 +46,10 @@ import { proxyTracingOf } from './tracing-settings.ts';
 export interface ProxyOptions {
   /** Default: the operator that the settings name. */
   readonly source?: (settings: ProxySettings, log: Log) => UnitSource;
+  /** What the source talks to. Default: the runtime. */
+  readonly sink?: (runtime: Runtime) => UnitSink;
+  /** A further reason why /readyz fails. */
+  readonly notReady?: (runtime: Runtime) => string | null;
   readonly log?: Log;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;
@@ -90,7 +95,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     options.fatal ?? endProcess(log),
   );
   const runtime = run.use(serving.runtime);
-  taken = () => runtime.notReady();
+  taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? null;
   registerMetrics(metrics, serving);
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);
@@ -112,7 +117,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   options.pages?.(admin, metrics);
   const source = run.use((options.source ?? sourceOf)(settings, log));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
-  await source.start(runtime);
+  await source.start(options.sink?.(runtime) ?? runtime);
   if (settings.threads === 0) setTimeout(trimHeap, 1000).unref();
   log.info({ proxy: settings.name, admin: admin.port, threads: settings.threads, build }, 'proxy has started');
 
@@ -175,14 +180,13 @@ function sourceOf(settings: ProxySettings, log: Log): UnitSource {
     serverName: operatorName,
     readCa: async () => (settings.ca === '' ? readFile(settings.caFile, 'utf8') : settings.ca),
     readToken: () => readFile(settings.tokenFile, 'utf8'),
-    self: {
-      name: settings.name,
-      build,
-      unitKinds: Object.keys(unitKinds),
-      filterKinds: [...filters.keys()],
-    },
+    self: proxySelf(settings.name),
     log,
   });
+}
+
+export function proxySelf(name: string): ProxySelf {
+  return { name, build, unitKinds: Object.keys(unitKinds), filterKinds: [...filters.keys()] };
 }
 
 function endProcess(log: Log): (error: Error) => void {

@@ -229,6 +229,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     ],
     packages: ['zod'],
   },
+  // A proxy beside one instance of a service in the mesh.
+  'proxy/sidecar': { rooms: ['proxy'], packages: ['zod'] },
   'proxy/sources': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },
   'proxy/main.ts': { rooms: ['proxy'] },

@@ -8,6 +8,7 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { encodeMessage, FramingError } from '#proxy/contract/framing.ts';
 import { streamPath } from '#proxy/contract/messages.ts';
+import { serviceClaimHeader } from '#proxy/contract/sidecar.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { Newcomers } from '#proxy/process/newcomers.ts';
@@ -194,9 +195,11 @@ class PushConnection {
     const { remoteAddress, remotePort } = this.session.socket;
     const address = remoteAddress ?? '';
     if (token === undefined) return this.refuse(stream, 401);
+    const service = headers[serviceClaimHeader];
+    const peer = typeof service === 'string' ? { address, service } : { address };
     let identity: VerifiedIdentity | null;
     try {
-      identity = await door.verifier.verify(token, { address });
+      identity = await door.verifier.verify(token, peer);
     } catch (error) {
       this.kit.complaints.warn(address, 'a token could not be verified', { err: error });
       return this.refuse(stream, 503);
@@ -206,7 +209,7 @@ class PushConnection {
       this.kit.complaints.warn(address, 'a connection with a wrong token was refused');
       return this.refuse(stream, 401, 'wrongToken');
     }
-    const renew = (fresh: string): Promise<VerifiedIdentity | null> => door.verifier.verify(fresh, { address });
+    const renew = (fresh: string): Promise<VerifiedIdentity | null> => door.verifier.verify(fresh, peer);
     const carried = this.carry(stream, door, (outlet) => door.open(identity, outlet, renew));
     if (carried) this.kit.newcomers.vouch({ remoteAddress, remotePort });
   }

@@ -19,6 +19,8 @@ export interface PodIdentity {
 
 export interface TokenPeer {
   readonly address: string;
+  /** `<namespace>/<service>` that a sidecar claims to be of. Unverified. */
+  readonly service?: string;
 }
 
 export interface IdentityVerifier {

@@ -21,6 +21,8 @@ export interface StreamSourceOptions {
   /** PEM; read again for every connection, because a CA is rotated by telling proxies first. */
   readonly readCa: () => Promise<string>;
   readonly readToken: () => Promise<string>;
+  /** Further headers of the request. */
+  readonly headers?: Readonly<Record<string, string>>;
   readonly self: ProxySelf;
   readonly log: Log;
   readonly random?: () => number;
@@ -61,7 +63,7 @@ export class StreamSource implements UnitSource {
   private toldError = '';
 
   constructor(options: StreamSourceOptions) {
-    this.options = { random: Math.random, resolve: lookUp, times: streamTimes, ...options };
+    this.options = { headers: {}, random: Math.random, resolve: lookUp, times: streamTimes, ...options };
   }
 
   start(sink: UnitSink): Promise<void> {
@@ -185,7 +187,7 @@ class Link implements Connection {
     this.session.on('error', (error) => this.end(messageOf(error)));
     this.session.on('close', () => this.end('connection closed'));
     this.stream = this.session.request(
-      { ':method': 'POST', ':path': streamPath, authorization: `Bearer ${target.token}` },
+      { ...options.headers, ':method': 'POST', ':path': streamPath, authorization: `Bearer ${target.token}` },
       { endStream: false },
     );
   }

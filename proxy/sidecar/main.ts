@@ -1,0 +1,125 @@
+// The composition root of `easegress sidecar`: a proxy without data threads, for one instance of a service.
+//
+//   application ─▶ outgoing ─▶ ═══ other sidecars ═══ ─▶ incoming ─▶ application
+//   operator ═ view of the service ═▶ own units ─▶ runtime          alive probe ─▶ announcement ═▶ operator
+
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { operatorName } from '#proxy/contract/messages.ts';
+import { instanceTopic, serviceClaimHeader, sidecarListener, type SidecarSide } from '#proxy/contract/sidecar.ts';
+import { proxySelf, startProxy, type Proxy } from '#proxy/main.ts';
+import { sha256 } from '#proxy/primitives/crypto/digest.ts';
+import { logFaults } from '#proxy/process/faults.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { createLogger } from '#proxy/process/logger.ts';
+import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
+import type { Runtime } from '#proxy/runtime/runtime.ts';
+import { streamSource } from '#proxy/sources/stream.ts';
+import { Announcer } from './announcer.ts';
+import type { SidecarSettings } from './settings.ts';
+import { SidecarSink } from './sink.ts';
+
+export interface Sidecar extends Proxy {
+  /** The port of a listener; null while the sidecar does not listen there. */
+  portOf(side: SidecarSide): number | null;
+  /** Why it cannot serve yet, or null. */
+  notReady(): string | null;
+}
+
+/** Resolves without waiting for the operator. */
+export async function startSidecar(settings: SidecarSettings, log: Log): Promise<Sidecar> {
+  await using run = new AsyncDisposableStack();
+  const service = { namespace: settings.namespace, name: settings.service };
+  const source = streamSource({
+    addresses: settings.operator,
+    serverName: operatorName,
+    readCa: async () => (settings.ca === '' ? readFile(settings.caFile, 'utf8') : settings.ca),
+    readToken: () => readFile(settings.tokenFile, 'utf8'),
+    headers: { [serviceClaimHeader]: `${service.namespace}/${service.name}` },
+    self: proxySelf(settings.name),
+    log,
+  });
+  const sink = new SidecarSink(settings);
+  const proxy = run.use(
+    await startProxy(
+      { ...settings, stateDir: unitsFolder(settings) },
+      {
+        log,
+        source: () => source,
+        sink: (runtime) => sink.before(runtime),
+        notReady: (runtime) => unserved(runtime, settings),
+      },
+    ),
+  );
+  const { runtime } = proxy;
+  const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
+  const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings);
+
+  const announcer =
+    settings.inPod || settings.port === 0
+      ? null
+      : run.use(
+          new Announcer(settings, {
+            port: () => (unserved(runtime, settings) === null ? portOf('incoming') : null),
+            send: (report) => void sink.fleet.report?.(instanceTopic, report),
+            log,
+          }),
+        );
+  let told: string | null = null;
+  sink.onChange(() => {
+    announcer?.tell();
+    const reason = runtime.notReady() === null ? unserved(runtime, settings) : null;
+    if (reason !== null && reason !== told) log.warn({ reason }, 'the sidecar is not ready');
+    told = reason;
+  });
+
+  const parts = run.move();
+  return {
+    ...proxy,
+    portOf,
+    notReady,
+    drain() {
+      announcer?.leave();
+      return proxy.drain();
+    },
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+/** `easegress sidecar`: from start to signal to a clean end. */
+export async function runSidecar(settings: SidecarSettings): Promise<void> {
+  using shutdown = onShutdown(() => process.exit(1));
+  const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
+  using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
+  await using sidecar = await startSidecar(settings, log);
+  using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
+  if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
+  log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');
+  await sidecar.drain();
+}
+
+function unserved(runtime: Runtime, { namespace, service: name }: SidecarSettings): string | null {
+  for (const side of ['outgoing', 'incoming'] as const) {
+    const listener = sidecarListener({ namespace, name }, side);
+    if (runtime.addressOf(listener) !== null) continue;
+    const [refusal] = runtime.units.rejected.get(listener)?.rejection.diagnostics ?? [];
+    if (refusal !== undefined) return `cannot listen at --${side}: ${refusal.message}`;
+    return `no ServiceMesh has the service ${namespace}/${name}; add it, or correct --service and --namespace`;
+  }
+  return null;
+}
+
+/** Units on disk have the flags filled in, so they are of no use after a start with other flags. */
+function unitsFolder({
+  stateDir,
+  namespace,
+  service,
+  incoming,
+  outgoing,
+  applicationHost,
+  port,
+}: SidecarSettings): string {
+  const flags = JSON.stringify([namespace, service, incoming, outgoing, applicationHost, port]);
+  return stateDir === '' ? '' : join(stateDir, `units-${sha256(flags).toString('hex', 0, 6)}`);
+}
