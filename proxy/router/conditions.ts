@@ -36,7 +36,7 @@ export function compileConditions(
 }
 
 /** Keys of `conditions` are lower case. */
-export function headersHold(conditions: Conditions, headers: HeaderList): boolean {
+export function headersHold(conditions: Conditions, headers: Pick<HeaderList, 'get'>): boolean {
   const { all, entries } = conditions;
   for (const entry of entries) {
     if (holds(entry, all, headerText(headers.get(entry.key) ?? '')) !== all) return !all;

@@ -6,6 +6,7 @@
 // A lookup costs one map access per segment of the path. Expressions are tried one by one.
 
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { hasQuery } from '#proxy/primitives/request-path.ts';
 import { type Conditions, headersHold, queriesHold } from './conditions.ts';
 import type { CompiledHost } from './host.ts';
@@ -136,8 +137,8 @@ function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
   if (methods.length > 0 && !methods.includes(head.method)) return false;
   // Unlike in an HTTPServer, a missing value is not an empty one: `.*` asks whether there is any.
   if (headers !== null) {
-    for (const { key } of headers.entries) if (!head.headers.has(key)) return false;
-    if (!headersHold(headers, head.headers)) return false;
+    for (const { key } of headers.entries) if (key !== 'host' && !head.headers.has(key)) return false;
+    if (!headersHold(headers, withHost(head))) return false;
   }
   if (queries !== null) {
     for (const { key } of queries.entries) if (!hasQuery(head.target, key)) return false;
@@ -147,6 +148,11 @@ function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
     if (kind === 'exact' ? host === value : host.endsWith(value)) return false;
   }
   return chance === 1 || Math.random() < chance;
+}
+
+/** `Host` is not in the list of headers. */
+function withHost({ authority, headers }: RequestHead): Pick<HeaderList, 'get'> {
+  return { get: (name) => (name === 'host' ? authority : headers.get(name)) };
 }
 
 function countOf(conditions: Conditions | null): number {
