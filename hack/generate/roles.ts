@@ -9,6 +9,7 @@ import {
   type AccessScope,
   gatewayApiRules,
   knativeRules,
+  meshRules,
 } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 
@@ -22,6 +23,7 @@ const conditions = {
   configMaps: '(.Values.references).configMaps',
   knative: '(.Values.knative).enabled',
   gatewayAPI: '(.Values.gatewayAPI).enabled',
+  mesh: '(.Values.mesh).enabled',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 } as const;
 
@@ -58,7 +60,7 @@ function admittedTemplate(): string {
 }
 
 function scopeTemplate(scope: AccessScope): string {
-  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules]
+  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules, ...meshRules]
     .filter((rule) => rule.scope === scope)
     .map(ruleText);
   return `\n{{- define "easegress.access.${scope}" -}}\n${rules.join('')}{{- end -}}\n`;

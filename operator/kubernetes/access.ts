@@ -5,6 +5,7 @@ import { configMapKind } from '#operator/resources/config-map.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
+import { serviceMeshKind } from '#operator/resources/service-mesh.ts';
 
 /**
  * watched: in all watched namespaces · own: in the operator's namespace · cluster: for cluster-scoped objects, which an
@@ -21,14 +22,14 @@ export interface AccessRule {
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
-  readonly feature?: 'webhook' | 'nodes' | 'configMaps' | 'knative' | 'gatewayAPI';
+  readonly feature?: 'webhook' | 'mesh' | 'nodes' | 'configMaps' | 'knative' | 'gatewayAPI';
   /** What does not work without the permission. */
   readonly why: string;
 }
 
 /** The rules for functions are in function-access.ts. */
 const readers = resourceKinds.filter(({ feature }) => feature === undefined || feature === 'configMaps').map(readerOf);
-const own = resourceKinds.filter(({ group }) => group === ownGroup);
+const own = resourceKinds.filter(({ group, feature }) => group === ownGroup && feature === undefined);
 
 export const accessRules: readonly AccessRule[] = [
   ...readers,
@@ -180,6 +181,19 @@ export const gatewayApiRules: readonly AccessRule[] = [
     verbs: ['get'],
     feature: 'gatewayAPI',
     why: 'GatewayClasses do not say whether the version of the CRDs is supported',
+  },
+];
+
+/** Only granted with `mesh.enabled`. */
+export const meshRules: readonly AccessRule[] = [
+  readerOf(serviceMeshKind),
+  {
+    scope: 'watched',
+    group: ownGroup,
+    resources: [`${serviceMeshKind.plural}/status`],
+    verbs: ['patch'],
+    feature: 'mesh',
+    why: 'ServiceMeshes get no conditions',
   },
 ];
 

@@ -1,4 +1,4 @@
-// The class of an HTTPServer or FunctionSpec, which selects its gateway. Several gateways can share a cluster, and each ignores the objects
+// The class of an object, which selects its gateway. Several gateways can share a cluster, and each ignores the objects
 // of the others. The class is read even if the object has errors.
 
 export const defaultClassName = 'easegress';
@@ -10,7 +10,7 @@ export function classNameOf(spec: Readonly<Record<string, unknown>>): string {
 }
 
 export function hasClass(kind: string): boolean {
-  return kind === 'HTTPServer' || kind === 'FunctionSpec';
+  return kind === 'HTTPServer' || kind === 'FunctionSpec' || kind === 'ServiceMesh';
 }
 
 /** True for kinds without a class. */

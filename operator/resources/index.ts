@@ -19,6 +19,7 @@ import { namespaceKind } from './namespace.ts';
 import { pipelineKind } from './pipeline.ts';
 import { referenceGrantKind } from './reference-grant.ts';
 import { secretKind } from './secret.ts';
+import { serviceMeshKind } from './service-mesh.ts';
 import { serviceKind } from './service.ts';
 
 /** Kinds whose objects are compiled. */
@@ -28,6 +29,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   filterKind,
   globalFilterKind,
   functionKind,
+  serviceMeshKind,
   serviceKind,
   endpointSliceKind,
   ingressKind,

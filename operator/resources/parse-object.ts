@@ -13,6 +13,7 @@ import { readFields } from './read-fields.ts';
 import { readFunction } from './read-function.ts';
 import { readIngress } from './read-ingress.ts';
 import { readHttpServer } from './read-http-server.ts';
+import { readServiceMesh } from './read-service-mesh.ts';
 import { regexpFault } from './regexp-bounds.ts';
 import { readFilterObject, readGlobalFilter, readPipeline, type Reading } from './read-pipeline.ts';
 import type { TypedKind, TypedObject } from './typed-object.ts';
@@ -56,6 +57,7 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   Filter: ({ spec }) => readBounded(spec, () => readFilterObject(spec, ['spec'])),
   GlobalFilter: ({ spec }) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
   FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
+  ServiceMesh: ({ spec }) => readBounded(spec, () => readServiceMesh(spec)),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
   Gateway: ({ spec }) => readGateway(spec),
   HTTPRoute: ({ spec }) => readHttpRoute(spec),

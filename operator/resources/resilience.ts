@@ -7,7 +7,7 @@ import { flag, integer, requiredText } from '#proxy/primitives/fields.ts';
 
 const name = requiredText('Name of the policy, for references in pools.', 256);
 
-const retrySchema = z.strictObject({
+export const retrySchema = z.strictObject({
   name,
   kind: z.literal('Retry').meta({ description: 'Retries failed attempts.' }),
   maxAttempts: integer('Maximum number of attempts, including the first.', 1, 1000).default(3),
@@ -28,7 +28,7 @@ const retrySchema = z.strictObject({
   ).default(false),
 });
 
-const circuitBreakerSchema = z.strictObject({
+export const circuitBreakerSchema = z.strictObject({
   name,
   kind: z.literal('CircuitBreaker').meta({ description: 'Stops sending requests to servers that fail too often.' }),
   slidingWindowType: z

@@ -19,6 +19,7 @@ import type { RawObject } from './object.ts';
 import type { PipelineSpec } from './pipeline.ts';
 import type { ReferenceGrantSpec } from './reference-grant.ts';
 import type { SecretSpec } from './secret.ts';
+import type { ServiceMeshSpec } from './service-mesh.ts';
 import type { ServiceSpec } from './service.ts';
 
 interface Specs {
@@ -28,6 +29,7 @@ interface Specs {
   GlobalFilter: GlobalFilterSpec;
   FunctionSpec: FunctionSpec;
   ControllerRevision: FunctionRevisionSpec;
+  ServiceMesh: ServiceMeshSpec;
   Service: ServiceSpec;
   EndpointSlice: EndpointSliceSpec;
   Ingress: IngressSpec;

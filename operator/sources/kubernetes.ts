@@ -45,6 +45,8 @@ export interface KubernetesOptions {
   readonly knativeClass?: string | null;
   /** Whether the kinds of the Gateway API and the labels of namespaces are read. Default: no. */
   readonly gatewayApi?: boolean;
+  /** Whether the kinds of the mesh are read. Default: no. */
+  readonly mesh?: boolean;
   /** Its options can name ConfigMaps. */
   readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
@@ -143,6 +145,7 @@ class ClusterSource implements KubernetesSource {
       if (kind.feature === 'configMaps' && !configMaps && !gatewayApi) continue;
       if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
       if (kind.feature === 'gatewayAPI' && !gatewayApi) continue;
+      if (kind.feature === 'mesh' && this.options.mesh !== true) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.feature === 'functions') {
         for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);

@@ -51,6 +51,10 @@ export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fi
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';
 export type { Action, Condition, Step } from './rewriter/schema.ts';
 export { mtlsSchema } from './mtls-schema.ts';
+export { headerName } from './header-schema.ts';
+export { mockRuleSchema } from './mock/schema.ts';
+export { rateLimiterSchema } from './rate-limiter/schema.ts';
+export { stringMatcherSchema } from './string-matcher-schema.ts';
 export { checkPool } from './pool-rules.ts';
 
 // A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.

@@ -125,6 +125,18 @@
   resources: [configmaps]
   verbs: [get, list, watch]
 {{- end }}
+{{- if (.Values.mesh).enabled }}
+# Without this rule, sidecars get no configuration.
+- apiGroups: [easegress.megaease.com]
+  resources: [servicemeshes]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.mesh).enabled }}
+# Without this rule, ServiceMeshes get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [servicemeshes/status]
+  verbs: [patch]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.own" -}}
@@ -275,7 +287,7 @@
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]
-  resources: [httpservers, pipelines, filters, globalfilters, functionspecs]
+  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes]
   operations: [CREATE, UPDATE]
   scope: Namespaced
 - apiGroups: [networking.k8s.io]

@@ -21,18 +21,16 @@ const matchSchema = z
   })
   .meta({ description: 'Requests that the rule answers; empty matches all.' });
 
+export const mockRuleSchema = z.strictObject({
+  match: matchSchema.default({ headers: {}, matchAllHeaders: false }),
+  code: statusCode('Status code of the response.', 200),
+  headers: headerMap('Headers of the response.').default({}),
+  body: sourced(text('Body of the response.', 1_048_576)).default(''),
+  delay: durationField('Delay before the response.').optional(),
+});
+
 const spec = z.strictObject({
-  rules: list(
-    z.strictObject({
-      match: matchSchema.default({ headers: {}, matchAllHeaders: false }),
-      code: statusCode('Status code of the response.', 200),
-      headers: headerMap('Headers of the response.').default({}),
-      body: sourced(text('Body of the response.', 1_048_576)).default(''),
-      delay: durationField('Delay before the response.').optional(),
-    }),
-    1000,
-    'Rules, tried in order; the first match answers.',
-  ).default([]),
+  rules: list(mockRuleSchema, 1000, 'Rules, tried in order; the first match answers.').default([]),
 });
 
 export const mockSchema = defineFilterSchema({
