@@ -1,0 +1,53 @@
+// Checks what a registry lists. Anyone who can register can write anything there, so nothing is taken on trust.
+
+import { isIP, SocketAddress } from 'node:net';
+import type { Instance } from './driver.ts';
+
+/** Per service. */
+export const mostInstances = 10_000;
+const mostTags = 256;
+
+export interface Checked {
+  /** In a fixed order, and each address and port once. */
+  readonly instances: readonly Instance[];
+  readonly dropped: number;
+}
+
+export function checkInstances(listed: readonly Instance[]): Checked {
+  const byPlace = new Map<string, Instance>();
+  let dropped = 0;
+  for (const instance of listed.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+    const { id, port, scheme = 'http', weight = 0, tags = [] } = instance;
+    const address = addressOf(instance.address);
+    if (address === null || !Number.isInteger(port) || port < 1 || port > 65_535 || byPlace.size >= mostInstances) {
+      dropped++;
+      continue;
+    }
+    const place = `${address} ${port}`;
+    // A restarted instance is often listed twice until its former entry expires.
+    const all = new Set([...(byPlace.get(place)?.tags ?? []), ...tags.filter((tag) => tag.length <= 256)]);
+    byPlace.set(place, {
+      id: id.slice(0, 1024),
+      address,
+      port,
+      scheme,
+      weight: Number.isFinite(weight) && weight > 0 ? weight : 0,
+      tags: [...all].toSorted().slice(0, mostTags),
+    });
+  }
+  return { instances: [...byPlace].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each), dropped };
+}
+
+/** The usual spelling, or null if it cannot be the address of a server. */
+function addressOf(written: string): string | null {
+  const bare = written.trim().replace(/^\[(.*)\]$/, '$1');
+  const family = isIP(bare);
+  if (family === 4) return bare === '0.0.0.0' ? null : bare;
+  if (family === 6) {
+    const { address } = new SocketAddress({ address: bare, family: 'ipv6' });
+    return address === '::' || bare.includes('%') ? null : address;
+  }
+  // Resolvers read a name that ends in a number as an address.
+  const isName = bare.length <= 253 && /^[\w-]+(?:\.[\w-]+)*\.?$/.test(bare) && !/(?:^|\.)\d+\.?$/.test(bare);
+  return isName ? bare.toLowerCase() : null;
+}

@@ -1,0 +1,308 @@
+// Follows the services of one registry through its driver, one session after another. A failure changes no service.
+//
+//   syncing ──every service reported──▶ live ──failure──▶ stale ──every service reported──▶ live
+//
+// If a service loses all or most of its instances, a second read must confirm that. A registry that has restarted is empty
+// until its clients register again, so a loss right after an outage is only believed after `startMs`.
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { type Clock, systemClock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { pause } from '#operator/kubernetes/back-off.ts';
+import { type Driver, type FailureReason, type Instance, RegistryError, type Watch } from './driver.ts';
+import { checkInstances } from './instances.ts';
+import { Link, type LinkOptions } from './link.ts';
+
+export interface RegistryState {
+  readonly state: 'syncing' | 'live' | 'stale';
+  readonly reason: FailureReason | 'Syncing' | 'Live' | 'Unused' | 'InstancesMissing';
+  readonly message: string;
+}
+
+/** Milliseconds. */
+export interface Timing {
+  /** The first back-off. It doubles with each failure. */
+  readonly firstMs: number;
+  /** The longest back-off while the registry cannot be reached, which costs it nothing. */
+  readonly unreachableMs: number;
+  /** The longest back-off while it answers with errors. */
+  readonly longestMs: number;
+  /** Between a sudden loss and the read that confirms it. */
+  readonly confirmMs: number;
+  /** How long a registry may need after its start to list its instances again. */
+  readonly startMs: number;
+}
+
+const productTiming: Timing = { firstMs: 100, unreachableMs: 4000, longestMs: 30_000, confirmMs: 250, startMs: 90_000 };
+
+export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
+  readonly driver: Driver;
+  readonly log: Log;
+  /** `namespace/name`, for the log. */
+  readonly name?: string;
+  /** Called after changes. An empty list at the first look is not `certain`, and is repeated once it is. */
+  readonly onInstances: (service: string, instances: readonly Instance[], certain: boolean) => void;
+  readonly onState?: (state: RegistryState) => void;
+  readonly onFailure?: (reason: FailureReason) => void;
+  readonly timing?: Partial<Timing> | undefined;
+}
+
+interface Known {
+  /** Null until the registry has said something certain. */
+  instances: readonly Instance[] | null;
+  dropped: number;
+  /** A loss that is not believed yet. */
+  doubt: { readonly cancel: () => void; reports: number } | null;
+}
+
+interface Session {
+  readonly link: Link;
+  readonly fail: (error: unknown) => void;
+  readonly listeners: (() => void)[];
+  /** Services that it has not reported yet. */
+  readonly awaited: Set<string>;
+  readonly afterFailure: boolean;
+}
+
+export class RegistryWatcher implements AsyncDisposable {
+  state: RegistryState = unused;
+  /** When the state stopped being `live`, by the clock. */
+  notLiveSince: number;
+  private readonly options: WatcherOptions;
+  private readonly timing: Timing;
+  private readonly clock: Clock;
+  private readonly ended = new AbortController();
+  private readonly known = new Map<string, Known>();
+  private readonly failedServices = new Map<string, RegistryError>();
+  /** Services whose instances are kept although the registry does not list them. */
+  private readonly missing = new Set<string>();
+  private readonly logged = new Map<string, number>();
+  private wanted: ReadonlySet<string> = new Set();
+  private session: Session | null = null;
+  private running: Promise<void> | null = null;
+  private failure: RegistryError | null = null;
+  private synced = false;
+
+  constructor(options: WatcherOptions) {
+    this.options = options;
+    this.timing = { ...productTiming, ...options.timing };
+    this.clock = options.clock ?? systemClock;
+    this.notLiveSince = this.clock.now();
+  }
+
+  /** Exactly these services are followed from now on. */
+  want(services: ReadonlySet<string>): void {
+    this.wanted = new Set(services);
+    for (const [service, known] of this.known) {
+      if (services.has(service)) continue;
+      known.doubt?.cancel();
+      for (const each of [this.known, this.failedServices, this.missing, this.session?.awaited]) each?.delete(service);
+    }
+    for (const service of services) {
+      if (this.known.has(service)) continue;
+      this.known.set(service, { instances: null, dropped: 0, doubt: null });
+      this.session?.awaited.add(service);
+    }
+    if (services.size > 0) this.running ??= this.run();
+    for (const listener of this.session?.listeners ?? []) listener();
+    this.judge();
+  }
+
+  counts(): { readonly services: number; readonly instances: number; readonly dropped: number } {
+    const counts = { services: this.known.size, instances: 0, dropped: 0 };
+    for (const { instances, dropped } of this.known.values()) {
+      counts.instances += instances?.length ?? 0;
+      counts.dropped += dropped;
+    }
+    return counts;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.ended.abort();
+    await this.running;
+  }
+
+  private async run(): Promise<void> {
+    const { signal } = this.ended;
+    const { firstMs, unreachableMs, longestMs } = this.timing;
+    let turn = 0;
+    let attempts = 0;
+    // Lets the first `want` finish.
+    await Promise.resolve();
+    while (!signal.aborted) {
+      const begun = this.clock.now();
+      const failure = await this.attend(turn);
+      if (signal.aborted) return;
+      // A session that works only for a moment does not end the back-off.
+      if (this.failure === null && this.clock.now() - begun >= unreachableMs) attempts = 0;
+      if (failure !== null) {
+        turn++;
+        this.failure = failure;
+        this.note(failure);
+        this.judge();
+      }
+      const rounds = Math.floor(attempts++ / this.options.spec.endpoints.length);
+      const longest = failure === null || failure.reason === 'Unreachable' ? unreachableMs : longestMs;
+      await pause(this.clock, Math.min(longest, firstMs * 2 ** rounds) * (0.5 + Math.random() / 2), signal);
+    }
+  }
+
+  /** Runs one session, and returns why it failed. */
+  private async attend(turn: number): Promise<RegistryError | null> {
+    const closed = new AbortController();
+    const { promise: broken, resolve, reject: fail } = Promise.withResolvers<void>();
+    const end = (): void => resolve();
+    this.ended.signal.addEventListener('abort', end, { once: true });
+    const link = new Link({ ...this.options, turn, signal: closed.signal });
+    const awaited = new Set(this.wanted);
+    const session: Session = { link, fail, listeners: [], awaited, afterFailure: this.failure !== null };
+    this.session = session;
+    try {
+      await Promise.race([broken, this.options.driver.watch(link, this.watchOf(session))]);
+      return null;
+    } catch (error) {
+      return asFailure(link, error);
+    } finally {
+      this.session = null;
+      this.ended.signal.removeEventListener('abort', end);
+      closed.abort();
+      for (const known of this.known.values()) {
+        known.doubt?.cancel();
+        known.doubt = null;
+      }
+    }
+  }
+
+  private watchOf(session: Session): Watch {
+    const wanted = (): ReadonlySet<string> => this.wanted;
+    const isCurrent = (): boolean => this.session === session && !this.ended.signal.aborted;
+    return {
+      get services() {
+        return wanted();
+      },
+      onServices: (listener) => void session.listeners.push(listener),
+      report: (service, instances) => {
+        if (isCurrent()) this.take(session, service, instances);
+      },
+      fail: (service, error) => {
+        if (!isCurrent() || !this.known.has(service)) return;
+        const { reason, message } = asFailure(session.link, error);
+        const failure = new RegistryError(reason, `service ${JSON.stringify(service)}: ${message}`);
+        session.awaited.delete(service);
+        this.failedServices.set(service, failure);
+        this.note(failure);
+        this.judge();
+      },
+      alive: () => {
+        if (isCurrent()) this.judge();
+      },
+    };
+  }
+
+  private take(session: Session, service: string, listed: readonly Instance[]): void {
+    const known = this.known.get(service);
+    if (known === undefined) return;
+    const isFirst = session.awaited.delete(service);
+    this.failedServices.delete(service);
+    const { instances, dropped } = checkInstances(listed);
+    if (dropped > known.dropped && this.mayLog('dropped')) {
+      const fields = { registry: this.options.name, service, instances: dropped };
+      this.options.log.warn(fields, 'ignoring instances without a usable address and port, or above the limit');
+    }
+    known.dropped = dropped;
+    const before = known.instances;
+    if (before === null ? instances.length > 0 : instances.length * 5 >= before.length) {
+      this.accept(service, known, instances);
+    } else if (known.doubt !== null) {
+      known.doubt.reports++;
+    } else {
+      const restarted = before === null || (isFirst && session.afterFailure);
+      if (before === null) this.options.onInstances(service, [], false);
+      else if (restarted) this.missing.add(service);
+      this.doubt(session, service, known, restarted ? this.timing.startMs : this.timing.confirmMs);
+    }
+    this.judge();
+  }
+
+  private doubt(session: Session, service: string, known: Known, ms: number): void {
+    const confirm = async (): Promise<void> => {
+      const { reports } = doubt;
+      const { instances } = checkInstances(await this.options.driver.read(session.link, service));
+      if (known.doubt !== doubt || this.known.get(service) !== known) return;
+      // A push during the read may be newer than its result.
+      if (doubt.reports !== reports && instances.length > 0) return confirm();
+      this.accept(service, known, instances);
+      this.judge();
+    };
+    const doubt = { reports: 0, cancel: this.clock.timer(ms, () => void confirm().catch(session.fail)) };
+    known.doubt = doubt;
+  }
+
+  private accept(service: string, known: Known, instances: readonly Instance[]): void {
+    known.doubt?.cancel();
+    known.doubt = null;
+    this.missing.delete(service);
+    if (sameValue(known.instances, instances)) return;
+    known.instances = instances;
+    this.options.onInstances(service, instances, true);
+  }
+
+  private judge(): void {
+    if (this.session?.awaited.size === 0 && this.wanted.size > 0) {
+      this.failure = null;
+      this.synced = true;
+    }
+    const state = this.currentState();
+    if (sameValue(state, this.state)) return;
+    const before = this.state.state;
+    if (before === 'live' || this.state === unused) this.notLiveSince = this.clock.now();
+    if (before === 'stale' && state.state === 'live' && this.mayLog('live')) {
+      this.options.log.info({ registry: this.options.name }, 'registry is live again');
+    }
+    this.state = state;
+    this.options.onState?.(state);
+  }
+
+  private currentState(): RegistryState {
+    if (this.wanted.size === 0) return unused;
+    const failure = this.failure ?? this.failedServices.values().next().value;
+    if (failure !== undefined) {
+      return { state: this.synced ? 'stale' : 'syncing', reason: failure.reason, message: failure.message };
+    }
+    if (this.missing.size > 0) return instancesMissing;
+    return this.synced ? live : syncing;
+  }
+
+  private note({ reason, message }: RegistryError): void {
+    this.options.onFailure?.(reason);
+    if (!this.mayLog(reason)) return;
+    const fields = { registry: this.options.name, reason, detail: message };
+    this.options.log.warn(fields, 'cannot read registry; keeping its last known instances');
+  }
+
+  /** Once a minute for each topic. */
+  private mayLog(topic: string): boolean {
+    const now = this.clock.now();
+    if (now - (this.logged.get(topic) ?? Number.NEGATIVE_INFINITY) < 60_000) return false;
+    this.logged.set(topic, now);
+    return true;
+  }
+}
+
+const unused: RegistryState = { state: 'syncing', reason: 'Unused', message: 'no pool names this registry' };
+const syncing: RegistryState = { state: 'syncing', reason: 'Syncing', message: 'the first read has not finished' };
+const live: RegistryState = { state: 'live', reason: 'Live', message: '' };
+const instancesMissing: RegistryState = {
+  state: 'stale',
+  reason: 'InstancesMissing',
+  message: 'the registry is back without instances that it had; they are kept while they may register again',
+};
+
+/** Other errors come from a driver that met data it cannot read. Their messages may quote that data. */
+function asFailure(link: Link, error: unknown): RegistryError {
+  const known = error instanceof Error && 'code' in error ? link.failure(error) : error;
+  if (known instanceof RegistryError) return known;
+  return new RegistryError('BadResponse', 'the response has an unexpected form; check `endpoints` and `type`', {
+    cause: error,
+  });
+}
