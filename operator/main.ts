@@ -16,6 +16,7 @@ import type { PushServer } from './publish/server.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
 import { nginxOptionsOf } from './settings/ingress.ts';
 import type { OperatorSettings } from './settings/settings.ts';
+import { openInstances } from './sidecars/open-instances.ts';
 import { registerWatchMetrics } from './sources/watch-metrics.ts';
 import { startControl, type Control, type ControlOptions } from './startup/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
@@ -83,6 +84,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const parts: FleetKit = { ...kit, replica, identity, control };
   fleet = joinFleet(settings, parts);
   follow(fleet.sharing);
+  if (client === null) await openInstances(settings.stateDir, parts);
   const push = await openPush(settings, fleet, parts);
   const { store, compiler: compiled } = control;
   await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });

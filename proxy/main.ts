@@ -28,6 +28,7 @@ import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
 import { manageCache } from '#proxy/runtime/cache.ts';
 import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
+import type { RequestHooks } from '#proxy/data-plane/thread.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
@@ -50,6 +51,7 @@ export interface ProxyOptions {
   readonly sink?: (runtime: Runtime) => UnitSink;
   /** A further reason why /readyz fails. */
   readonly notReady?: (runtime: Runtime) => string | null;
+  readonly hooks?: RequestHooks;
   readonly log?: Log;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;
@@ -89,6 +91,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
       ...settings,
       ...accessLogSettings(settings),
       tracing: proxyTracingOf(settings, settings.name),
+      ...(options.hooks === undefined ? {} : { hooks: options.hooks }),
       ...(options.tellsRejections === true ? { tellsRejections: true } : {}),
     },
     log,

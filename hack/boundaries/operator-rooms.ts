@@ -262,6 +262,19 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   },
   // The server of the web console. It reads what the other parts know, and changes nothing.
   'operator/console': { rooms: ['operator', 'proxy/process', ...contract], packages: ['zod', 'lru-cache'] },
+  // The instances that sidecars outside Kubernetes announce.
+  'operator/sidecars': {
+    rooms: [
+      'operator/loop',
+      'operator/publish',
+      'operator/resources',
+      'operator/sources/object-event.ts',
+      'operator/store',
+      'proxy/process',
+      ...contract,
+    ],
+    packages: ['zod'],
+  },
   // The runner of inline functions as a child process.
   'operator/runner': {
     rooms: [

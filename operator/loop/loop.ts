@@ -47,7 +47,7 @@ export interface Loop extends Disposable {
   readonly sequence: number;
   /** Nothing that the store has waits to be compiled. */
   readonly quiet: boolean;
-  /** Resolves when `sequence` has caught up with the store and status has received all acks. For tests. */
+  /** Resolves when `sequence` has caught up with the store and status has received all acks. */
   settled(): Promise<void>;
   /** Queues the fleet's acks. Status receives them with other changes in the next turn of the loop. */
   acked(acks: AckState, units: readonly string[] | 'all'): void;

@@ -33,7 +33,7 @@ export function registerPeerMetrics(metrics: Metrics, { election, acks, remote, 
     },
     () =>
       election.leading
-        ? [[{}, acks().sessions.filter(({ quarantined, runner }) => quarantined && runner !== true).length]]
+        ? [[{}, acks().sessions.filter(({ quarantined, noProxy }) => quarantined && noProxy !== true).length]]
         : [],
   );
   metrics.gauge(

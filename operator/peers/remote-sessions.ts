@@ -6,7 +6,7 @@
 
 import type { Views } from '#operator/publish/views.ts';
 import type { View } from '#operator/publish/view.ts';
-import { isRunner } from '#proxy/contract/function-unit.ts';
+import { standingOf } from '#operator/publish/standing.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { SessionAcks } from '#operator/status/acks.ts';
 import { diagnosticCodes, type Diagnostic, type DiagnosticCode } from '#proxy/contract/diagnostics.ts';
@@ -125,9 +125,9 @@ export class RemoteSessions {
   private takeSessions(replica: Replica, reports: readonly SessionReport[], removes: readonly string[]): void {
     const units = new Set<string>();
     let all = false;
-    // A runner only concerns the functions of its namespace.
+    // A runner or a sidecar only concerns the units of its view.
     const concernsAll = (session: RemoteSession | undefined): boolean => {
-      if (session?.acks.runner !== true) return true;
+      if (session?.acks.noProxy !== true) return true;
       for (const unit of session.view.names()) units.add(unit);
       return false;
     };
@@ -158,9 +158,8 @@ export class RemoteSessions {
       id,
       proxy,
       ...(pod === undefined ? {} : { pod }),
-      ...(isRunner(report.audiences) ? { runner: true } : {}),
+      ...standingOf(view),
       quarantined,
-      holds: (unit) => view.has(unit),
       applied: (unit) => (behind === null || behind.has(unit) ? undefined : replica.inputs.get(unit)),
       rejected: new Map(rejected.map(({ unit, diagnostics }) => [unit, diagnostics.map(ours)])),
     };
@@ -225,7 +224,7 @@ export interface RemoteReport {
 }
 
 function proxiesOf(sessions: ReadonlyMap<string, RemoteSession>): RemoteSession[] {
-  return [...sessions.values()].filter(({ acks }) => acks.runner !== true);
+  return [...sessions.values()].filter(({ acks }) => acks.noProxy !== true);
 }
 
 /** Units about which two reports of a session say something else. */

@@ -12,6 +12,14 @@ export function registerPushMetrics(metrics: Metrics, sessions: Sessions, server
     () => sessions.opened('runners').length,
   );
   metrics.gauge(
+    { name: 'easegress_operator_sidecars', help: 'Connected sidecars.' },
+    () => sessions.opened('sidecars').length,
+  );
+  metrics.gauge(
+    { name: 'easegress_operator_sidecars_behind', help: 'Sidecars that do not serve the newest version.' },
+    () => sessions.opened('sidecars').filter(({ version, view }) => version !== view.version).length,
+  );
+  metrics.gauge(
     {
       name: 'easegress_operator_sessions_quarantined',
       help: 'Proxies quarantined because they did not acknowledge a change in time.',
@@ -68,6 +76,7 @@ export function registerPushMetrics(metrics: Metrics, sessions: Sessions, server
       [{ cause: 'broken' }, counts.broken],
       [{ cause: 'turnedOut' }, server.newcomers.turnedOut],
       [{ cause: 'podPutOff' }, sessions.seats.putOff],
+      [{ cause: 'tooManySidecars' }, sessions.sidecars.refused],
     ],
   );
   metrics.gauge(

@@ -77,7 +77,7 @@ describe('the session of a runner', () => {
       [],
       [],
     ]);
-    expect(sessions.acks().sessions).toMatchObject([{ runner: true }]);
+    expect(sessions.acks().sessions).toMatchObject([{ noProxy: true }]);
   });
 
   it('cannot take the sessions of others with many Pods', () => {

@@ -5,7 +5,6 @@ import { randomBytes } from 'node:crypto';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { AckState, SessionAcks } from '#operator/status/acks.ts';
 import { isTopic, type FleetState, type FleetValues } from '#proxy/contract/fleet-topics.ts';
-import { isRunner } from '#proxy/contract/function-unit.ts';
 import { protocolVersion, type ToProxy } from '#proxy/contract/messages.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -16,6 +15,8 @@ import { LargeUnits } from './large-units.ts';
 import { PodSeats } from './pod-seats.ts';
 import { admittedReport } from './runner-reports.ts';
 import { Session, sessionTimes, type Dated, type Outlet, type SessionTimes } from './session.ts';
+import { SidecarSessions } from './sidecar-sessions.ts';
+import { roleOf, standingOf, type SessionRole } from './standing.ts';
 import { Unproven } from './unproven.ts';
 import type { VerifiedIdentity } from './verifier.ts';
 import type { View } from './view.ts';
@@ -73,7 +74,7 @@ export interface SessionsObserver {
 /** A tenant can start any number of Pods with the ServiceAccount of its runner. */
 const mostRunnersPerNamespace = 32;
 
-type Who = 'proxies' | 'runners' | 'all';
+type Who = SessionRole | 'all';
 type Renew = (token: string) => Promise<VerifiedIdentity | null>;
 
 export class Sessions {
@@ -81,6 +82,7 @@ export class Sessions {
   readonly large = new LargeUnits();
   /** What our proxies report of topics that fleets share. */
   readonly reported: FleetParts;
+  readonly sidecars: SidecarSessions;
   private readonly tickets = new FleetTickets();
   private readonly options: Required<SessionsOptions>;
   private readonly sessions = new Map<string, Session>();
@@ -97,6 +99,7 @@ export class Sessions {
     this.unproven = new Unproven(this.options.times.ack, this.options.maxSessions);
     this.reported = new FleetParts(() => this.options.clock.now());
     this.seats = new PodSeats(() => this.options.clock.now());
+    this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.tell(units) });
   }
 
   /** Of proxies. */
@@ -111,8 +114,9 @@ export class Sessions {
     // Tokens from a file are not bound to a Pod, so no per-Pod limit applies.
     const pod = identity.pod?.uid;
     if (pod !== undefined && !this.seats.mayOpen(pod)) return null;
-    const runner = isRunner(identity.audiences);
-    if (runner && !this.hasRoomFor(identity)) return null;
+    const role = roleOf(identity.audiences);
+    if (role === 'runners' && !this.hasRoomFor(identity)) return null;
+    if (role === 'sidecars' && !this.sidecars.enter(identity.audiences)) return null;
     const id = randomBytes(8).toString('hex');
     const view = this.views.of(identity.audiences);
     view.users++;
@@ -121,16 +125,17 @@ export class Sessions {
     const changed = (units: readonly string[] | 'all'): void => {
       if (session.phase === 'closed' && this.sessions.delete(id)) {
         session.view.users--;
+        if (role === 'sidecars') this.sidecars.leave(identity.audiences);
         if (pod !== undefined) this.seats.leave(pod, session);
         this.reported.leave(pod ?? id, outlet);
         addTo(this.ended, session);
         this.unproven.ended(who, session.counts.acks > 0, { from, now: clock.now() });
       }
-      this.observer?.acked();
+      if (role === 'sidecars') return this.sidecars.changed(session, units);
       // A runner must not make the operator look at all objects again and again.
-      this.options.onAcks(this.acks(), runner && units === 'all' ? [...session.view.names()] : units);
+      this.tell(role === 'runners' && units === 'all' ? [...session.view.names()] : units);
     };
-    const tickets = (of: View): ToProxy | null => (runner ? null : this.tickets.messageFor(of.audiences));
+    const tickets = (of: View): ToProxy | null => (role === 'proxies' ? this.tickets.messageFor(of.audiences) : null);
     const viewFor = (minor: number): View => {
       const known = this.views.of(identity.audiences, minor);
       session.view.users--;
@@ -139,6 +144,7 @@ export class Sessions {
     };
     const dated = (): Dated | null => this.dated();
     const reported = (topic: string, payload: unknown): void => {
+      if (role === 'sidecars') return this.sidecars.reported(identity.audiences, topic, payload);
       const values = admittedReport(identity.audiences, topic, payload);
       if (!isTopic(topic) || values === undefined) return;
       const place = { fleet: fleetOf(identity.audiences), topic };
@@ -196,7 +202,7 @@ export class Sessions {
     return this.opened().filter(({ minor }) => minor < protocolVersion.minor).length;
   }
 
-  /** Those that have said hello. Runners get no questions and no purges. */
+  /** Those that have said hello. Runners and sidecars get no questions and no purges. */
   opened(who: Who = 'proxies'): Session[] {
     return this.of(who).filter(({ phase }) => phase === 'open' || phase === 'table');
   }
@@ -240,9 +246,14 @@ export class Sessions {
     for (const session of this.sessions.values()) session.end(reason);
   }
 
+  private tell(units: readonly string[] | 'all'): void {
+    this.observer?.acked();
+    this.options.onAcks(this.acks(), units);
+  }
+
   private of(who: Who): Session[] {
     const all = [...this.sessions.values()];
-    return who === 'all' ? all : all.filter(({ identity }) => isRunner(identity.audiences) === (who === 'runners'));
+    return who === 'all' ? all : all.filter(({ identity }) => roleOf(identity.audiences) === who);
   }
 
   private hasRoomFor({ audiences, pod }: VerifiedIdentity): boolean {
@@ -258,9 +269,8 @@ function acksOf(session: Session): SessionAcks {
     id: session.id,
     proxy: session.identity.name,
     ...(session.identity.pod === undefined ? {} : { pod: session.identity.pod }),
-    ...(isRunner(session.identity.audiences) ? { runner: true } : {}),
+    ...standingOf(session.view),
     quarantined: session.quarantined,
-    holds: (unit) => session.view.has(unit),
     applied: (unit) => session.applied(unit),
     rejected: session.rejected,
   };

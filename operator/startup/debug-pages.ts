@@ -18,6 +18,7 @@ export function registerPages(admin: Admin, control: Control, fleet: FleetSharin
   admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, redactedObject));
   admin.debug('sessions', () => sessions.rows());
   admin.debug('runners', () => sessions.rows('runners'));
+  admin.debug('sidecars', () => sessions.rows('sidecars'));
   admin.debug('figures', () => sessions.askAll('figures', null, figuresTimeoutMs));
   admin.debug('states', readStates);
   admin.debug('top', async (query) =>

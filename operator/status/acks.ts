@@ -13,8 +13,8 @@ export interface SessionAcks {
   readonly proxy: string;
   /** The proxy's Pod, if it has one. Events about the proxy are attached to it. */
   readonly pod?: { readonly namespace: string; readonly name: string; readonly uid: string };
-  /** It is no proxy, but a runner of inline functions. */
-  readonly runner?: true;
+  /** It is a runner of inline functions, or a sidecar. */
+  readonly noProxy?: true;
   /** The proxy has not responded within 10 s and is not counted until its next ack. Publish owns the timer. */
   readonly quarantined: boolean;
   /** Whether the view that the session is meant to have contains the unit. */

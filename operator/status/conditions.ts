@@ -162,7 +162,7 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
     const message = `${current} of ${proxies(counted.length)} ${current === 1 ? 'runs' : 'run'} the current version.`;
     return { ...about, status: 'Unknown', reason: conditionReasons.pending, message };
   }
-  const fleet = acks.sessions.filter(({ runner }) => runner !== true);
+  const fleet = acks.sessions.filter(({ noProxy }) => noProxy !== true);
   if (fleet.length === 0) return no(conditionReasons.noProxy, 'No proxy is connected.');
   return fleet.every(({ quarantined }) => quarantined)
     ? no(conditionReasons.noProxy, 'No proxy has acknowledged the last change within 10 s.')

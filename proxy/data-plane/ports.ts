@@ -36,6 +36,9 @@ import type { BindAddress, SharedBlock } from '#proxy/threads/thread-messages.ts
 import type { Tunnels } from '#proxy/requests/tunnels.ts';
 import type { Tracing } from '#proxy/tracing/tracing.ts';
 
+/** Returns a handler that sees the requests of a listener before the router does. */
+export type AroundHandler = (listener: string, next: ExchangeHandler) => ExchangeHandler;
+
 /**
  * Called for errors outside of requests: slow request heads, clients that stop reading, and connections closed to free
  * memory.
@@ -48,6 +51,7 @@ export interface PortKit {
   readonly reusePort: boolean;
   readonly observer: RequestObserver;
   readonly tracing?: Tracing;
+  readonly around?: AroundHandler | undefined;
   readonly trustedPeers: CidrSet;
   /** Default: true. */
   readonly requestIds?: boolean;
@@ -191,7 +195,7 @@ export class Ports {
   private handlerOf(port: Port): ExchangeHandler {
     const { certificates } = this.scope;
     const { name } = port;
-    return createRequestHandler({
+    const handler = createRequestHandler({
       certificateOf: (host) => certificates.table(name).select(host) ?? port.defaultCertificate,
       name,
       port,
@@ -205,6 +209,7 @@ export class Ports {
       now: () => performance.now(),
       wallClock: () => Date.now(),
     });
+    return this.kit.around?.(name, handler) ?? handler;
   }
 }
 

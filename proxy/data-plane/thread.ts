@@ -29,6 +29,8 @@ import { createObserver } from '#proxy/records/observer.ts';
 import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
 import { easegressCounter } from '#proxy/records/easegress-counts.ts';
 import { RequestKeeper } from '#proxy/sample/request-keeper.ts';
+import type { RequestObserver } from '#proxy/records/record.ts';
+import type { AroundHandler } from './ports.ts';
 import { PortTls } from './port-tls.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
@@ -37,6 +39,12 @@ import type { FromThread } from '#proxy/threads/thread-messages.ts';
 import type { ProxyTracing } from '#proxy/contract/tracing.ts';
 import { countSpans } from '#proxy/tracing/span-metrics.ts';
 import { Tracing } from '#proxy/tracing/tracing.ts';
+
+/** Functions cannot be copied to a worker, so these need `threads: 0`. */
+export interface RequestHooks {
+  readonly around: AroundHandler;
+  readonly observer: RequestObserver;
+}
 
 /** Start options. Copied to the worker, except for shared memory. */
 export interface ThreadStart extends AccessLogStart {
@@ -75,6 +83,7 @@ export interface ThreadStart extends AccessLogStart {
   readonly tunnelIdle?: number;
   readonly limits?: Partial<ConnectionLimits>;
   readonly easegressMetrics?: boolean;
+  readonly hooks?: RequestHooks;
   readonly firstPage: SharedArrayBuffer;
   readonly arena: SharedArrayBuffer;
   readonly cache: CacheMemory;
@@ -100,6 +109,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const figures = openFigures({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
   const requests = new RequestKeeper(processNow);
   const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
+  if (start.hooks !== undefined) optional.push(start.hooks.observer);
   const observer = createObserver(series, accessLog.lines, [figures.counter, requests, ...optional]);
   const clock = { now: () => performance.now(), timer: runLater };
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
@@ -172,6 +182,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       reusePort: start.reusePort,
       tracing,
       observer,
+      around: start.hooks?.around,
       trustedPeers: new CidrSet(start.trustedPeers),
       requestIds: start.requestIds ?? true,
       relays: new CidrSet(start.proxyProtocolFrom ?? []),

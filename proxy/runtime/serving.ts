@@ -28,7 +28,7 @@ import { createRuntime, type Runtime } from './runtime.ts';
 import { ThreadParts } from './thread-parts.ts';
 import { openSharedData, type SharedData } from './shared-data.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
-import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
+import { startPlane, type RequestHooks, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
 import { keepHeapsSmall, keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
 import { ThreadGroup } from '#proxy/threads/threads.ts';
@@ -65,6 +65,7 @@ export interface ServingSettings extends AccessLogStart {
   readonly easegressMetrics?: boolean;
   /** Overrides the default connection limits. It has no flag; tests use it to shorten timeouts. */
   readonly limits?: Partial<ConnectionLimits>;
+  readonly hooks?: RequestHooks;
   /** See RuntimeSettings. */
   readonly retryMs?: number;
   /** See RuntimeSettings. */

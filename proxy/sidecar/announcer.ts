@@ -14,7 +14,8 @@ import type { SidecarSettings } from './settings.ts';
 export interface AnnouncerKit {
   /** Port of the incoming listener; null while it cannot serve. */
   readonly port: () => number | null;
-  readonly send: (report: InstanceReport) => void;
+  /** False if no operator hears it. */
+  readonly send: (report: InstanceReport) => boolean;
   readonly log: Log;
 }
 
@@ -26,6 +27,7 @@ export class Announcer implements Disposable {
   private readonly kit: AnnouncerKit;
   private readonly stopped = new AbortController();
   private state: InstanceReport['state'] | null = null;
+  private isTold = false;
   private ip: string | null = null;
 
   constructor(settings: SidecarSettings, kit: AnnouncerKit) {
@@ -34,19 +36,20 @@ export class Announcer implements Disposable {
     void this.run();
   }
 
-  /** Reports the last result again. */
+  /** Reports the last result, unless an operator has heard it. */
   tell(): void {
     const { state, ip } = this;
     const port = this.kit.port();
-    if (state === null || ip === null || port === null) return;
+    if (this.isTold || state === null || ip === null || port === null) return;
     const { labels, heartbeat: intervalMs } = this.settings;
-    this.kit.send({ ip, port, labels, state, intervalMs });
+    this.isTold = this.kit.send({ ip, port, labels, state, intervalMs });
   }
 
   /** Asks callers to go elsewhere. */
   leave(): void {
     this.stopped.abort();
     this.state = 'leaving';
+    this.isTold = false;
     this.tell();
   }
 
@@ -78,6 +81,7 @@ export class Announcer implements Disposable {
     if (state !== this.state && fault === null) this.kit.log.info({ port }, 'the application is alive');
     else if (state !== this.state) this.kit.log.warn({ port, reason: fault }, 'the application fails its alive probe');
     this.state = state;
+    this.isTold = false;
     this.tell();
   }
 }

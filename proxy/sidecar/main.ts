@@ -17,6 +17,8 @@ import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { streamSource } from '#proxy/sources/stream.ts';
 import { Announcer } from './announcer.ts';
+import { CallMetrics } from './call-metrics.ts';
+import { byServiceHeader } from './service-header.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
 
@@ -41,11 +43,14 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
     log,
   });
   const sink = new SidecarSink(settings);
+  const outgoing = sidecarListener(service, 'outgoing');
+  const calls = new CallMetrics(service);
   const proxy = run.use(
     await startProxy(
       { ...settings, stateDir: unitsFolder(settings) },
       {
         log,
+        hooks: { observer: calls, around: (listener, next) => (listener === outgoing ? byServiceHeader(next) : next) },
         source: () => source,
         sink: (runtime) => sink.before(runtime),
         notReady: (runtime) => unserved(runtime, settings),
@@ -53,6 +58,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
     ),
   );
   const { runtime } = proxy;
+  proxy.metrics.collect((format) => calls.render(format));
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
   const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings);
 
@@ -62,7 +68,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
       : run.use(
           new Announcer(settings, {
             port: () => (unserved(runtime, settings) === null ? portOf('incoming') : null),
-            send: (report) => void sink.fleet.report?.(instanceTopic, report),
+            send: (report) => sink.fleet.report?.(instanceTopic, report) ?? false,
             log,
           }),
         );

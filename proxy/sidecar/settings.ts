@@ -98,6 +98,7 @@ export type SidecarSettings = ProxySettings &
   z.infer<typeof sidecarSettingsSchema> & {
     /** Kubernetes knows the instances of a service, so the sidecar announces nothing. */
     readonly inPod: boolean;
+    readonly isShared: boolean;
   };
 
 export function readSidecarSettings(
@@ -116,8 +117,11 @@ export function readSidecarSettings(
     ...stated,
     inPod: KUBERNETES_SERVICE_HOST !== undefined,
     threads: 0,
-    // The application is one client, and others write the pipelines of the services that it calls.
+    // The application is one client.
     memoryShare: 100,
+    // It stands where a direct connection would, so forwarding headers and request IDs pass through.
+    trustedPeers: ['0.0.0.0/0', '::/0'],
+    // Others write the pipelines of the services that it calls.
     isShared: true,
     fileRoots: [],
     allowUpstreams: [...stated.allowUpstreams, stated.applicationHost],

@@ -57,8 +57,8 @@ export class ProxyEvents {
   look({ sessions }: AckState): void {
     const before = this.quarantined;
     const now = new Set<string>();
-    for (const { id, quarantined, pod, runner } of sessions) {
-      if (!quarantined || runner === true || pod === undefined) continue;
+    for (const { id, quarantined, pod, noProxy } of sessions) {
+      if (!quarantined || noProxy === true || pod === undefined) continue;
       now.add(id);
       if (!before.has(id)) this.fellSilent({ about: { apiVersion: 'v1', kind: 'Pod', ...pod }, ...notAcknowledging });
     }

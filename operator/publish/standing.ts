@@ -1,0 +1,25 @@
+// What a session counts for. Tenants control the Pods of runners and sidecars, so those are no proxies of the gateway: they
+// get no ticket secrets and no questions, and only affect the status of objects in their own namespace.
+
+import type { SessionAcks } from '#operator/status/acks.ts';
+import { isRunner } from '#proxy/contract/function-unit.ts';
+import { isSidecar, serviceOfSidecar } from '#proxy/contract/sidecar.ts';
+import type { View } from './view.ts';
+
+export type SessionRole = 'proxies' | 'runners' | 'sidecars';
+
+export function roleOf(audiences: readonly string[]): SessionRole {
+  if (isRunner(audiences)) return 'runners';
+  return isSidecar(audiences) ? 'sidecars' : 'proxies';
+}
+
+export function standingOf(view: View): Pick<SessionAcks, 'noProxy' | 'holds'> {
+  const role = roleOf(view.audiences);
+  if (role === 'proxies') return { holds: (unit) => view.has(unit) };
+  if (role === 'runners') return { noProxy: true, holds: (unit) => view.has(unit) };
+  const own = serviceOfSidecar(view.audiences)?.namespace;
+  return {
+    noProxy: true,
+    holds: (unit) => view.unit(unit)?.unit.origins.some(({ namespace }) => namespace === own) === true,
+  };
+}

@@ -1,0 +1,19 @@
+// An application may name the called service in a header instead of the host, as it does with EaseMesh.
+
+import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
+
+const serviceHeader = 'x-mesh-rpc-service';
+const hostName = /^[\w.-]{1,253}$/;
+
+/** The header is removed: an application that passes on all headers would otherwise send its own calls astray. */
+export function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
+  return (exchange) => {
+    const { head } = exchange;
+    const named = head.headers.get(serviceHeader);
+    if (named !== undefined) {
+      head.headers.delete(serviceHeader);
+      if (named !== '') head.authority = hostName.test(named) ? named.toLowerCase() : 'invalid.invalid';
+    }
+    next(exchange);
+  };
+}
