@@ -8,4 +8,6 @@ export type Drivers = Readonly<Partial<Record<RegistryType, () => Promise<Driver
 export const drivers: Drivers = {
   // Registries with an HTTP API of their own.
   // Key-value stores.
+  etcd: async () => (await import('./etcd/driver.ts')).etcdDriver,
+  zookeeper: async () => (await import('./zookeeper/driver.ts')).zookeeperDriver,
 };

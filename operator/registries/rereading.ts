@@ -1,0 +1,73 @@
+// The session of a key-value store. Its notifications only say which service to read again, so a lost, repeated or
+// reordered one cannot leave a wrong state behind, and a burst of them costs one read.
+
+import { RegistryError, type Instance, type Watch } from './driver.ts';
+import type { Link } from './link.ts';
+
+export interface Reader {
+  /** The instances of each of the services, or why that service cannot be read. Rejects if the session has failed. */
+  read(services: readonly string[]): Promise<ReadonlyMap<string, readonly Instance[] | RegistryError>>;
+  /** Rejects unless the server is in contact with its cluster. */
+  probe(): Promise<void>;
+}
+
+/** Limits a registry that changes all the time to twenty reads a second. */
+const restMs = 50;
+/** A notification can be lost without a trace, for example in a proxy. */
+const fullReadMs = 300_000;
+
+export class Rereading {
+  private readonly link: Link;
+  private readonly watch: Watch;
+  private readonly current = new Set<string>();
+  private readonly failed = new Set<string>();
+  private wake = new AbortController();
+
+  constructor(link: Link, watch: Watch) {
+    this.link = link;
+    this.watch = watch;
+    watch.onServices(() => {
+      for (const service of this.current) if (!watch.services.has(service)) this.current.delete(service);
+      this.wake.abort();
+    });
+  }
+
+  changed(service: string): void {
+    if (this.current.delete(service)) this.wake.abort();
+  }
+
+  /** Runs until the link closes. Notifications must be on already. */
+  async run(reader: Reader): Promise<void> {
+    const { link, watch, current, failed } = this;
+    let [probeAt, fullReadAt] = [0, link.clock.now() + fullReadMs];
+    while (!link.signal.aborted) {
+      if (link.clock.now() >= probeAt) {
+        await reader.probe();
+        watch.alive();
+        probeAt = link.clock.now() + link.syncIntervalMs;
+        for (const service of failed) current.delete(service);
+        failed.clear();
+      }
+      if (link.clock.now() >= fullReadAt) {
+        current.clear();
+        fullReadAt = link.clock.now() + fullReadMs;
+      }
+      this.wake = new AbortController();
+      const due = [...watch.services.difference(current)];
+      if (due.length === 0) await link.pause(Math.max(1, probeAt - link.clock.now()), this.wake.signal);
+      else await this.read(due, reader);
+    }
+  }
+
+  private async read(services: readonly string[], reader: Reader): Promise<void> {
+    // A change during the read takes the service out again.
+    for (const service of services) this.current.add(service);
+    for (const [service, result] of await reader.read(services)) {
+      if (result instanceof RegistryError) {
+        this.failed.add(service);
+        this.watch.fail(service, result);
+      } else this.watch.report(service, result);
+    }
+    await this.link.pause(restMs);
+  }
+}

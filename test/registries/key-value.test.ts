@@ -1,0 +1,8 @@
+// The contract of the drivers at full size, with the real etcd and the real ZooKeeper.
+
+import { registryContract } from '#test/support/registries/contract.ts';
+import { startEtcd } from '#test/support/registries/etcd-server.ts';
+import { startZooKeeper } from '#test/support/registries/zookeeper-server.ts';
+
+registryContract('etcd', { start: startEtcd, manyServices: 2000 });
+registryContract('ZooKeeper', { start: startZooKeeper, manyServices: 2000 });
