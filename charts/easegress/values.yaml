@@ -194,6 +194,46 @@ functions:
     # How Pods spread over nodes and zones. A constraint without labelSelector applies to these Pods.
     topologySpreadConstraints: []
 
+# -- Service mesh (docs/mesh-injection.md) -----------------------------------------------------------------------------
+
+mesh:
+  # Serve ServiceMeshes. The operator may then list Pods, of which it only reads the metadata.
+  enabled: false
+  # A webhook adds the sidecar to new Pods that have the label easegress.megaease.com/mesh-service.
+  injection:
+    # Create the MutatingWebhookConfiguration. It needs webhook.enabled, and no watchNamespaces.
+    enabled: true
+    # What happens to such Pods while no operator responds. Ignore: they start without a sidecar, and get no calls of the
+    # mesh. Fail: they are rejected, and their controller tries again.
+    failurePolicy: Ignore
+    # How long the API server waits for a response.
+    timeoutSeconds: 10
+    # Namespaces whose Pods can get a sidecar. Empty: all but kube-system.
+    namespaceSelector: {}
+  # Sidecars have the image and the connect policy of the proxies. Changes apply to new Pods.
+  sidecar:
+    # Annotations of a Pod can override these.
+    resources:
+      requests: { cpu: 50m, memory: 96Mi }
+      limits: { memory: 512Mi }
+    # It meets the Pod Security Standard `restricted`.
+    securityContext:
+      runAsNonRoot: true
+      runAsUser: 65532
+      runAsGroup: 65532
+      allowPrivilegeEscalation: false
+      readOnlyRootFilesystem: true
+      capabilities: { drop: [ALL] }
+      seccompProfile: { type: RuntimeDefault }
+    # Names of Secrets for pulling the image. They must exist in the namespace of each Pod.
+    imagePullSecrets: []
+    # Minimum level to log.
+    logLevel: info
+    # Further flags; see `easegress help sidecar`.
+    extraArgs: []
+    # Further environment variables, as {name: …, value: …}.
+    extraEnv: []
+
 # -- CRDs, permissions --------------------------------------------------------------------------------------------------
 
 crds:

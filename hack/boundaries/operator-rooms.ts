@@ -292,6 +292,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   // Flags and environment variables of the operator, and the options that each part derives from them.
   'operator/settings': {
     rooms: [
+      'operator/admission/injection/options.ts',
       'operator/console/local-guard.ts',
       'operator/gateways/options.ts',
       'operator/knative/options.ts',

@@ -15,11 +15,12 @@ import { functionRules } from '#operator/kubernetes/function-access.ts';
 
 const scopes: readonly AccessScope[] = ['watched', 'own', 'cluster'];
 
-/** The webhook configuration is the only cluster-scoped object that the operator writes. */
+/** The webhook configurations, which share their name, are the only cluster-scoped objects that rules name. */
 const webhookName = '{{ include "easegress.webhookName" . }}';
 
 const conditions = {
   webhook: 'include "easegress.webhook" .',
+  injection: 'include "easegress.injection" .',
   configMaps: '(.Values.references).configMaps',
   knative: '(.Values.knative).enabled',
   gatewayAPI: '(.Values.gatewayAPI).enabled',

@@ -1,4 +1,4 @@
-// Sets `caBundle` and the path in the ValidatingWebhookConfiguration, which the chart creates without them. Only the
+// Sets `caBundle` and the path in a webhook configuration, which the chart creates without them. Only the
 // leader writes them, whenever they differ from the desired values: after a chart upgrade or a CA rotation. The rest of
 // the object is left alone.
 
@@ -10,10 +10,13 @@ import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import type { ApiObject } from '#operator/kubernetes/watch-lines.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
+import { injectionPath, webhookPath } from './server.ts';
 import { webhookPatch } from './webhook-patch.ts';
 
 export interface CaBundleOptions {
   readonly client: ApiClient;
+  /** Default: the validating one. */
+  readonly configuration?: keyof typeof configurations;
   /** Name of the webhook configuration. */
   readonly name: string;
   /** Returns the current certificate as PEM. */
@@ -32,7 +35,20 @@ export interface CaBundle extends Disposable {
   look(): void;
 }
 
-const collection = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
+const group = '/apis/admissionregistration.k8s.io/v1';
+
+const configurations = {
+  validating: {
+    kind: 'ValidatingWebhookConfiguration',
+    collection: `${group}/validatingwebhookconfigurations`,
+    path: webhookPath,
+  },
+  mutating: {
+    kind: 'MutatingWebhookConfiguration',
+    collection: `${group}/mutatingwebhookconfigurations`,
+    path: injectionPath,
+  },
+};
 
 export function keepCaBundle(options: CaBundleOptions): CaBundle {
   return new BundleKeeper(options);
@@ -53,6 +69,7 @@ class BundleKeeper implements CaBundle {
   constructor(options: CaBundleOptions) {
     this.options = options;
     const { client, name, clock, random, log, leadership } = options;
+    const { kind, collection } = configurations[options.configuration ?? 'validating'];
     this.watch = new ListWatch({
       client,
       path: collection,
@@ -65,7 +82,7 @@ class BundleKeeper implements CaBundle {
       },
       listed: () => undefined,
       troubled: (trouble) => {
-        const what = `ValidatingWebhookConfiguration ${name}`;
+        const what = `${kind} ${name}`;
         if (trouble === null) return log.info({}, `${what} can be read again`);
         const need = trouble.kind === 'forbidden' ? '; grant get, list, watch and patch on it' : '';
         log.warn({ reason: trouble.message }, `${what} cannot be read${need}`);
@@ -93,7 +110,8 @@ class BundleKeeper implements CaBundle {
   private async step(): Promise<void> {
     const { client, name, leadership, clock, random, log, certificate, proof } = this.options;
     if (this.writing || this.ended || this.current === null || !leadership.mayWrite()) return;
-    const body = webhookPatch(this.current, { certificate: certificate(), proof: proof() });
+    const { kind, collection, path: called } = configurations[this.options.configuration ?? 'validating'];
+    const body = webhookPatch(this.current, { certificate: certificate(), path: `${called}/${proof()}` });
     if (body === null) return;
     this.cancel();
     this.writing = true;
@@ -105,10 +123,7 @@ class BundleKeeper implements CaBundle {
       this.written++;
       this.failures = 0;
       this.complained = '';
-      log.info(
-        { object: `ValidatingWebhookConfiguration ${name}` },
-        'updated the certificate authority of the webhook',
-      );
+      log.info({ object: `${kind} ${name}` }, 'updated the certificate authority of the webhook');
     } catch (error) {
       // A concurrent change (422: the patch's test failed). The watch will deliver it.
       const overtaken =

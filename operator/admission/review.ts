@@ -41,16 +41,27 @@ export interface Verdict {
   /** Empty if the object is admitted. */
   readonly errors: readonly Cause[];
   readonly warnings: readonly string[];
+  /** Status of a denial. Default: 422. */
+  readonly code?: 400;
+  /** Changes to an admitted object. */
+  readonly patch?: readonly PatchOperation[];
+}
+
+export interface PatchOperation {
+  readonly op: 'add' | 'replace';
+  readonly path: string;
+  readonly value: unknown;
 }
 
 export const admitted: Verdict = { errors: [], warnings: [] };
 
-export function answerTo({ uid, kind, name }: AdmissionRequest, { errors, warnings }: Verdict): unknown {
+export function answerTo({ uid, kind, name }: AdmissionRequest, verdict: Verdict): unknown {
+  const { errors, warnings, code = 422, patch = [] } = verdict;
   const about = { group: kind.group, kind: kind.kind, name };
   const status = {
     status: 'Failure',
-    code: 422,
-    reason: 'Invalid',
+    code,
+    reason: code === 400 ? 'BadRequest' : 'Invalid',
     message: errors.map(textOf).join('\n'),
     // kubectl shows a line for each cause.
     details: { ...about, causes: errors.map(({ field, message, reason }) => ({ reason, message, field })) },
@@ -62,6 +73,9 @@ export function answerTo({ uid, kind, name }: AdmissionRequest, { errors, warnin
       uid,
       allowed: errors.length === 0,
       ...(errors.length === 0 ? {} : { status }),
+      ...(patch.length === 0
+        ? {}
+        : { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') }),
       ...(warnings.length === 0 ? {} : { warnings: bounded(warnings) }),
     },
   };

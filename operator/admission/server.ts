@@ -5,7 +5,7 @@
 //   connection ─▶ body of at most 3.25 MiB, 16 MiB of all ─▶ review? ─▶ judge ─▶ answer
 //                        413, 503                              400       500: the API server goes on without us
 //
-// Validation itself is in judge.ts. Called by the composition root.
+// Validation itself is in judge.ts, and sidecars are added by injection/inject.ts. Called by the composition root.
 
 import { timingSafeEqual } from 'node:crypto';
 import type { Server } from 'node:https';
@@ -25,6 +25,8 @@ export interface WebhookOptions {
   readonly certificate: () => KeyedCertificate;
   /** `proven` is true if the caller is the API server. */
   readonly judge: (request: AdmissionRequest, proven: boolean) => Verdict;
+  /** Answers reviews of Pods. Absent if no sidecars are added. */
+  readonly inject?: (request: AdmissionRequest) => Verdict;
   /** The secret path segment below `webhookPath`, known only to the API server. */
   readonly proof: () => string;
   readonly clock: Clock;
@@ -65,6 +67,8 @@ export interface Webhook extends AsyncDisposable {
 
 /** The unauthenticated path. The API server appends a secret segment. */
 export const webhookPath = '/validate';
+/** Only exists with the secret segment, because the answer shows the operator's settings. */
+export const injectionPath = '/inject';
 
 /** Resolves when it listens. */
 export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
@@ -137,11 +141,11 @@ function unjudged(whose: string): Verdict {
   return { errors: [], warnings: [warning] };
 }
 
-type Answering = Pick<WebhookOptions, 'judge' | 'log' | 'proof'> & { readonly bounds: WebhookBounds };
+type Answering = Pick<WebhookOptions, 'judge' | 'inject' | 'log' | 'proof'> & { readonly bounds: WebhookBounds };
 
 function answerReviews(
   server: FastifyInstance<Server>,
-  { judge, log, proof, bounds, counts, newcomers, clock }: Answering & AnsweringCounts,
+  { judge, inject, log, proof, bounds, counts, newcomers, clock }: Answering & AnsweringCounts,
 ): void {
   const held = { proven: 0, strangers: 0 };
   const strangers = new TimeShares(() => clock.now(), shares.strangers, 1);
@@ -157,7 +161,9 @@ function answerReviews(
     // Reserve before reading the body. Without a declared length, assume the maximum.
     const bytes = Math.min(Number(request.headers['content-length'] ?? bounds.body) || 0, bounds.body);
     const most = proven ? bounds.bodies : bounds.bodies / 4;
-    const late = proven ? bytes > shortReview && !all.mayAsk('') : !strangers.mayAsk('');
+    // A Pod must not lose its sidecar because validation has used up its time.
+    const mayWait = bytes > shortReview && !request.url.startsWith(injectionPath);
+    const late = proven ? mayWait && !all.mayAsk('') : !strangers.mayAsk('');
     if (held[of] + bytes > most || late) {
       counts.shed++;
       await reply.code(503).send({ error: 'too many concurrent reviews' });
@@ -216,6 +222,13 @@ function answerReviews(
   };
   server.post(webhookPath, answer);
   server.post(`${webhookPath}/:proof`, answer);
+  if (inject === undefined) return;
+  server.post(`${injectionPath}/:proof`, (request, reply) => {
+    const review = isProven(request) ? readReview(parsed(request.body)) : null;
+    if (review !== null) return reply.send(answerTo(review, inject(review)));
+    counts.malformed++;
+    return reply.code(400).send({ error: 'expected an AdmissionReview of admission.k8s.io/v1 from the API server' });
+  });
 }
 
 interface AnsweringCounts {

@@ -1,8 +1,7 @@
-// Builds the ValidatingWebhookConfiguration patch that sets `caBundle`, so that the API server trusts the webhook, and
+// Builds the patch of a webhook configuration that sets `caBundle`, so that the API server trusts the webhook, and
 // the path, whose last segment is a secret. The chart sets neither. Pure; called by ca-bundle.ts.
 
 import type { ApiObject } from '#operator/kubernetes/watch-lines.ts';
-import { webhookPath } from './server.ts';
 
 export interface Operation {
   readonly op: 'test' | 'add';
@@ -13,12 +12,12 @@ export interface Operation {
 export interface WebhookFacts {
   /** The certificate to trust, as PEM. */
   readonly certificate: string;
-  /** The secret path segment, known only to the API server. */
-  readonly proof: string;
+  /** The path to call. Its last segment is known only to the API server. */
+  readonly path: string;
 }
 
 /** Returns null if the object is up to date or there is nothing to set. */
-export function webhookPatch(object: ApiObject, { certificate, proof }: WebhookFacts): Operation[] | null {
+export function webhookPatch(object: ApiObject, { certificate, path }: WebhookFacts): Operation[] | null {
   if (certificate === '') return null;
   const bundle = Buffer.from(certificate).toString('base64');
   const webhooks = Array.isArray(object['webhooks']) ? (object['webhooks'] as unknown[]) : [];
@@ -28,7 +27,7 @@ export function webhookPatch(object: ApiObject, { certificate, proof }: WebhookF
     const at = `/webhooks/${index}/clientConfig`;
     const bundled = clientConfig.caBundle === bundle;
     const told: Operation[] = bundled ? [] : [{ op: 'add', path: `${at}/caBundle`, value: bundle }];
-    return [...told, ...whereTo(clientConfig, at, `${webhookPath}/${proof}`)];
+    return [...told, ...whereTo(clientConfig, at, path)];
   });
   if (changes.length === 0) return null;
   return [{ op: 'test', path: '/metadata/resourceVersion', value: object.metadata.resourceVersion }, ...changes];

@@ -16,6 +16,7 @@ import { gatewayReferences } from '#operator/resources/gateway/references.ts';
 import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
+import { podKind } from '#operator/resources/pod.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { secretReferences } from '#operator/resources/secret-references.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
@@ -55,7 +56,7 @@ export async function readCluster(
   { namespace: namespaces, configMaps, gatewayApi = false, nginx, functionNamespaces = [], knativeClass = null }: Reach,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
-  const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
+  const listed = resourceKinds.filter((kind) => kind.fetch !== 'referenced' && kind !== podKind);
   // Other namespaces only have the revisions of StatefulSets and DaemonSets.
   const withFunctions = functionNamespaces.filter((name) => namespaces.length === 0 || namespaces.includes(name));
   const read = await Promise.all(
@@ -66,6 +67,8 @@ export async function readCluster(
       return withFunctions.length === 0 ? [] : [readRevisions(client, kind, withFunctions)];
     }),
   );
+  const hasMesh = read.some(({ kept: some }) => some[0]?.raw.kind === 'ServiceMesh');
+  if (hasMesh) read.push(await readKind(client, podKind, namespaces));
   const leaving = namespaces.length === 0 ? await terminatingNamespaces(client) : new Set();
   // The operator no longer serves these.
   const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => !leaving.has(raw.namespace)));

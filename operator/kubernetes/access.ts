@@ -5,6 +5,7 @@ import { configMapKind } from '#operator/resources/config-map.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
+import { podKind } from '#operator/resources/pod.ts';
 import { serviceMeshKind } from '#operator/resources/service-mesh.ts';
 
 /**
@@ -22,7 +23,7 @@ export interface AccessRule {
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
-  readonly feature?: 'webhook' | 'mesh' | 'nodes' | 'configMaps' | 'knative' | 'gatewayAPI';
+  readonly feature?: 'webhook' | 'injection' | 'mesh' | 'nodes' | 'configMaps' | 'knative' | 'gatewayAPI';
   /** What does not work without the permission. */
   readonly why: string;
 }
@@ -187,6 +188,16 @@ export const gatewayApiRules: readonly AccessRule[] = [
 /** Only granted with `mesh.enabled`. */
 export const meshRules: readonly AccessRule[] = [
   readerOf(serviceMeshKind),
+  readerOf(podKind),
+  {
+    scope: 'cluster',
+    group: 'admissionregistration.k8s.io',
+    resources: ['mutatingwebhookconfigurations'],
+    verbs: ['list', 'watch', 'patch'],
+    names: ['webhook'],
+    feature: 'injection',
+    why: 'Pods get no sidecars',
+  },
   {
     scope: 'watched',
     group: ownGroup,

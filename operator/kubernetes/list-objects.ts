@@ -12,16 +12,17 @@ const pageSize = 500;
 
 /** `namespace` `` = all. */
 export function listObjects(client: ApiClient, kind: ResourceKind, namespace: string): Promise<ApiObject[]> {
+  const selector = kind.label === undefined ? {} : { labelSelector: kind.label };
   return firstServed(collectionPath(kind, namespace), otherCollectionPaths(kind, namespace), (path) =>
-    list(client, path),
+    list(client, path, selector),
   );
 }
 
-async function list(client: ApiClient, path: string): Promise<ApiObject[]> {
+async function list(client: ApiClient, path: string, selector: Readonly<Record<string, string>>): Promise<ApiObject[]> {
   const objects: ApiObject[] = [];
   let next = '';
   do {
-    const query = { limit: String(pageSize), ...(next === '' ? {} : { continue: next }) };
+    const query = { ...selector, limit: String(pageSize), ...(next === '' ? {} : { continue: next }) };
     try {
       const page = readPage(await client.request({ path, query }));
       addAll(objects, page.items.map(readApiObject));
@@ -29,7 +30,7 @@ async function list(client: ApiClient, path: string): Promise<ApiObject[]> {
     } catch (error) {
       if (!isExpired(error) || next === '') throw error;
       // The version of the pages has expired. An unpaginated list cannot expire.
-      return readPage(await client.request({ path })).items.map(readApiObject);
+      return readPage(await client.request({ path, query: selector })).items.map(readApiObject);
     }
   } while (next !== '');
   return objects;

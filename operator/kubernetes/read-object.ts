@@ -98,6 +98,7 @@ function cut(value: unknown, levels: number): unknown {
 }
 
 function wholeBodyOf(kind: ResourceKind, object: ApiObject): Mapping {
+  if (kind.fetch === 'metadata') return {};
   // What is no mapping has no fields: compile then says which are missing, of this object alone.
   if (kind.body === 'spec') return mappingOf(object['spec']);
   const { apiVersion: _version, kind: _kind, metadata: _metadata, status: _status, ...body } = object;

@@ -17,6 +17,7 @@ import type { ResourceKind } from './kind.ts';
 import { knativeIngressKind } from './knative-ingress.ts';
 import { namespaceKind } from './namespace.ts';
 import { pipelineKind } from './pipeline.ts';
+import { podKind } from './pod.ts';
 import { referenceGrantKind } from './reference-grant.ts';
 import { secretKind } from './secret.ts';
 import { serviceMeshKind } from './service-mesh.ts';
@@ -45,6 +46,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   referenceGrantKind,
   functionRevisionKind,
   namespaceKind,
+  podKind,
 ];
 
 export const ownGroup = 'easegress.megaease.com';

@@ -22,6 +22,8 @@ export interface ResourceKind {
   readonly optional?: string;
   /** Only watch metadata. With `referenced`, objects that others refer to are fetched completely. */
   readonly fetch?: 'referenced' | 'metadata';
+  /** Only objects that have this label are read. */
+  readonly label?: string;
   /** Removes unused fields from objects of a cluster, to save memory. */
   readonly trim?: (body: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>>;
   /** Annotations are ignored. */

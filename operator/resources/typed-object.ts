@@ -41,6 +41,7 @@ interface Specs {
   GRPCRoute: GrpcRouteSpec;
   BackendTLSPolicy: BackendTlsPolicySpec;
   Namespace: Readonly<Record<string, never>>;
+  Pod: Readonly<Record<string, never>>;
   Secret: SecretSpec;
   ConfigMap: ConfigMapSpec;
   ReferenceGrant: ReferenceGrantSpec;

@@ -1,24 +1,12 @@
 // The operator's flag for Gateways with addresses of their own.
 
-import { z } from 'zod';
 import { serviceOptionsSchema, type ServiceOptions } from '#operator/gateways/options.ts';
-import { formatPath } from '#operator/resources/finding.ts';
+import { jsonField } from './json-field.ts';
 
 export const gatewayServiceFields = {
-  gatewayServices: z
-    .string()
-    .transform((text, context): ServiceOptions | null => {
-      if (text === '') return null;
-      const { data, error } = serviceOptionsSchema.safeParse(parsed(text));
-      for (const { path, message } of error?.issues ?? []) {
-        const at = formatPath(path.filter((step) => typeof step !== 'symbol'));
-        const example = 'JSON such as {"fleets":{"default":{"selector":{"app":"proxy"}}}}';
-        context.addIssue({ code: 'custom', message: path.length === 0 ? example : `${at}: ${message}` });
-      }
-      return data ?? null;
-    })
-    .prefault('')
-    .describe('how to create a Service for each Gateway of a separate class, as JSON; default: none is created'),
+  gatewayServices: jsonField(serviceOptionsSchema, '{"fleets":{"default":{"selector":{"app":"proxy"}}}}').describe(
+    'how to create a Service for each Gateway of a separate class, as JSON; default: none is created',
+  ),
 };
 
 interface GatewayServiceSettings {
@@ -37,12 +25,4 @@ export function gatewayServicesFault(settings: GatewayServiceSettings): { path: 
     return { path, message: 'together with --kubernetes and --pod-namespace only' };
   if (watched.length === 0 || watched.includes(podNamespace)) return null;
   return { path, message: `together with a --namespace that includes ${podNamespace}` };
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -10,6 +10,7 @@ import { certificateFault, fleetFields, ingressPortFault, privatePortFault } fro
 import { functionFields, functionsFault } from './functions.ts';
 import { gatewayServiceFields, gatewayServicesFault } from './gateway-services.ts';
 import { ingressFields } from './ingress.ts';
+import { injectionFault, injectionFields } from './injection.ts';
 import { knativeFault } from './knative.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
@@ -77,6 +78,7 @@ export const operatorSettingsSchema = z
     ...functionFields,
     ...ingressFields,
     ...gatewayServiceFields,
+    ...injectionFields,
     ...fleetFields,
     ...clusterFields,
     ...publishFields,
@@ -97,6 +99,7 @@ export const operatorSettingsSchema = z
       publishFault(settings) ??
       functionsFault(settings) ??
       gatewayServicesFault(settings) ??
+      injectionFault(settings) ??
       customFiltersFault(settings);
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
   });

@@ -38,7 +38,9 @@ export interface DocumentReading {
 
 type Mapping = Readonly<Record<string, unknown>>;
 
-const statedKinds = [...new Set(resourceKinds.map(({ kind, apiKind }) => apiKind ?? kind))];
+const statedKinds = [
+  ...new Set(resourceKinds.flatMap(({ kind, apiKind, label }) => (label === undefined ? [apiKind ?? kind] : []))),
+];
 const customResourceFields = new Set(['apiVersion', 'kind', 'metadata', 'spec', 'status']);
 const easegressFields = new Set(['kind', 'name', 'namespace', 'version', 'labels', 'createdAt']);
 
@@ -64,7 +66,7 @@ export function readDocument(value: unknown, location: string): DocumentReading 
   if (kind === 'GRPCServer' && value['apiVersion'] === undefined) return readGrpcServer(value, location);
   if (isOthersKind(kind, value['apiVersion'])) return foreignKind(kind, String(value['apiVersion']));
   const known = kindStated(kind, value['apiVersion']);
-  if (known === undefined) {
+  if (known === undefined || !isSelected(known, value)) {
     const listed = kind.endsWith('List') && (kind === 'List' || resourceKindsByName.has(kind.slice(0, -'List'.length)));
     if (listed) return refuse('NotAnObject', `the ${kind} has no \`items\`; add its objects there, as a list`, kind);
     return unknownKind(kind, value['apiVersion']);
@@ -72,6 +74,10 @@ export function readDocument(value: unknown, location: string): DocumentReading 
   return isMapping(value['metadata']) || value['apiVersion'] !== undefined
     ? readCustomResource(known, value, value['metadata'], location)
     : readEasegress(known, value, location);
+}
+
+function isSelected({ label }: ResourceKind, { metadata }: Mapping): boolean {
+  return label === undefined || (isMapping(metadata) && texts(metadata['labels'])[label] !== undefined);
 }
 
 function readAll(items: readonly unknown[], location: string): DocumentReading {

@@ -23,7 +23,7 @@ import { configMapReferences } from '#operator/resources/config-map-references.t
 import { gatewayReferences } from '#operator/resources/gateway/references.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { isTerminating } from '#operator/resources/namespace.ts';
+import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { secretReferences } from '#operator/resources/secret-references.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -228,6 +228,7 @@ class ClusterSource implements KubernetesSource {
       otherPaths: otherCollectionPaths(kind, namespace),
       metadataOnly,
       ...(kind.feature === 'functions' ? { labels: `${ownGroup}/function` } : {}),
+      ...(kind.label === undefined ? {} : { labels: kind.label }),
       clock,
       random,
       restored,
@@ -244,7 +245,7 @@ class ClusterSource implements KubernetesSource {
     kind: ResourceKind,
     shared: Omit<ListWatchOptions<never>, 'keep' | 'tell'>,
   ): Watched['listWatch'] {
-    if (kind.fetch === 'metadata') {
+    if (kind === namespaceKind) {
       const keep = (object: ApiObject): KeptNamespace => ({
         terminating: isTerminating(object.metadata),
         raw: this.options.gatewayApi === true ? readKept(kind, object).raw : null,

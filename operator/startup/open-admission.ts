@@ -4,10 +4,11 @@
 
 import type { Log } from '#proxy/process/log.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
-import { registerAdmissionMetrics } from '#operator/admission/admission-metrics.ts';
+import { injectionCounter, registerAdmissionMetrics } from '#operator/admission/admission-metrics.ts';
 import { keepCaBundle } from '#operator/admission/ca-bundle.ts';
+import { inject } from '#operator/admission/injection/inject.ts';
 import { judge } from '#operator/admission/judge.ts';
-import { startWebhook, type Webhook } from '#operator/admission/server.ts';
+import { startWebhook, type Webhook, type WebhookOptions } from '#operator/admission/server.ts';
 import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
 import { ingressOptionsOf } from '#operator/settings/ingress.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
@@ -52,6 +53,7 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
       address,
       certificate: () => authority.issue(names),
       judge: (request, proven) => judge(request, { ...asked, tellsNames: proven }),
+      ...injectionOf(settings, kit),
       proof,
       clock: systemClock,
       log,
@@ -59,16 +61,28 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   );
   const random = (): number => Math.random();
   const certificate = (): string => authority.certificate;
-  const bundle =
+  const kept = { name, certificate, proof, leadership, clock: systemClock, random, log };
+  const configurations =
+    settings.meshSidecar === null ? (['validating'] as const) : (['validating', 'mutating'] as const);
+  const bundles =
     client === null
-      ? null
-      : run.use(keepCaBundle({ client, name, certificate, proof, leadership, clock: systemClock, random, log }));
+      ? []
+      : configurations.map((configuration) => run.use(keepCaBundle({ ...kept, client, configuration })));
   run.defer(
     authority.onChange(() => {
       webhook.renew();
-      bundle?.look();
+      for (const bundle of bundles) bundle.look();
     }),
   );
-  registerAdmissionMetrics(kit.metrics, webhook, bundle);
+  registerAdmissionMetrics(kit.metrics, webhook, bundles);
   return webhook;
+}
+
+function injectionOf(
+  { meshSidecar: options, className }: OperatorSettings,
+  { authority, metrics }: AdmissionKit,
+): Pick<WebhookOptions, 'inject'> {
+  if (options === null) return {};
+  const counted = injectionCounter(metrics);
+  return { inject: (request) => counted(inject(request, { options, className, ca: authority.certificate })) };
 }

@@ -132,6 +132,12 @@
   verbs: [list, watch]
 {{- end }}
 {{- if (.Values.mesh).enabled }}
+# Without this rule, services of the mesh have no instances.
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.mesh).enabled }}
 # Without this rule, ServiceMeshes get no conditions.
 - apiGroups: [easegress.megaease.com]
   resources: [servicemeshes/status]
@@ -225,6 +231,13 @@
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
   verbs: [get]
+{{- end }}
+{{- if include "easegress.injection" . }}
+# Without this rule, Pods get no sidecars.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [mutatingwebhookconfigurations]
+  resourceNames: ['{{ include "easegress.webhookName" . }}']
+  verbs: [list, watch, patch]
 {{- end }}
 {{- end -}}
 

@@ -8,7 +8,7 @@
 {{- if and $release (not $ours) (eq .spec.controller $controller) -}}
 {{- if and $namespace (lookup "v1" "Namespace" "" "default") (not (lookup "v1" "Namespace" "" $namespace)) -}}
 {{- $left := list (printf "ingressclass/%s" .metadata.name) -}}
-{{- range $kind, $api := dict "ValidatingWebhookConfiguration" "admissionregistration.k8s.io/v1" "ClusterRole" "rbac.authorization.k8s.io/v1" "ClusterRoleBinding" "rbac.authorization.k8s.io/v1" -}}
+{{- range $kind, $api := dict "MutatingWebhookConfiguration" "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "admissionregistration.k8s.io/v1" "ClusterRole" "rbac.authorization.k8s.io/v1" "ClusterRoleBinding" "rbac.authorization.k8s.io/v1" -}}
 {{- range (lookup $api $kind "" "").items -}}
 {{- $marks := dig "metadata" "annotations" dict . | default dict -}}
 {{- if and (eq (get $marks "meta.helm.sh/release-name") $release) (eq (get $marks "meta.helm.sh/release-namespace") $namespace) -}}

@@ -45,7 +45,7 @@ spec:
       {{- include "easegress.selector" $operator | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Proxies, runners and other replicas of the operator.
+    # Proxies, runners, sidecars and other replicas of the operator.
     - ports:
         - { port: {{ .Values.operator.pushPort }}, protocol: TCP }
       {{- if not .Values.proxy.hostNetwork.enabled }}
@@ -60,6 +60,12 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "easegress.selector" (dict "root" $ "component" (print "proxy-" .name)) | nindent 14 }}
+        {{- end }}
+        {{- if (.Values.mesh).enabled }}
+        - namespaceSelector: {}
+          podSelector:
+            matchExpressions:
+              - { key: easegress.megaease.com/mesh-service, operator: Exists }
         {{- end }}
         {{- if include "easegress.functionRuntime" (list . "inline") }}
         - namespaceSelector:

@@ -80,6 +80,12 @@ spec:
             {{- if include "easegress.webhook" . }}
             - --webhook-listen=:{{ .Values.webhook.port }}
             {{- end }}
+            {{- if (.Values.mesh).enabled }}
+            - --mesh=true
+            {{- end }}
+            {{- if include "easegress.injection" . }}
+            - {{ printf "--mesh-sidecar=%s" (include "easegress.sidecar" . | replace "$" "\\u0024") | quote }}
+            {{- end }}
             {{- if (.Values.console).enabled }}
             - --console=:{{ .Values.console.port | default 9092 }}
             {{- end }}

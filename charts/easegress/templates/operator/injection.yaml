@@ -1,0 +1,27 @@
+{{- if include "easegress.injection" . }}
+{{- $own := .Values.mesh.injection | default dict }}
+# The operator sets caBundle and path, because they depend on a CA that the chart does not know.
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+{{ include "easegress.metadata" (dict "root" . "component" "operator" "name" (include "easegress.webhookName" .) "cluster" true "annotations" .Values.webhook.annotations) }}
+webhooks:
+  - name: sidecars.easegress.megaease.com
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service: { name: {{ include "easegress.fullname" . }}-webhook, namespace: {{ include "easegress.namespace" . }}, port: 443 }
+    failurePolicy: {{ $own.failurePolicy | default "Ignore" }}
+    timeoutSeconds: {{ $own.timeoutSeconds | default 10 }}
+    sideEffects: None
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    namespaceSelector:
+      {{- $system := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" (list "kube-system") }}
+      {{- $selector := deepCopy ($own.namespaceSelector | default dict) }}
+      {{- set $selector "matchExpressions" (append ($selector.matchExpressions | default list) $system) | toYaml | nindent 6 }}
+    # Other Pods never depend on the operator.
+    objectSelector:
+      matchExpressions:
+        - { key: easegress.megaease.com/mesh-service, operator: Exists }
+    rules:
+      - { apiGroups: [''], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: Namespaced }
+{{- end }}

@@ -1,0 +1,21 @@
+// What the operator's owner decides about injected sidecars. Parts in the form of Kubernetes are checked by its API server.
+
+import { z } from 'zod';
+
+const mapping = z.record(z.string(), z.unknown());
+
+export const sidecarOptionsSchema = z.strictObject({
+  /** `host:port` at which sidecars reach the operator. */
+  operator: z.string().min(1),
+  image: z.string().min(1),
+  imagePullPolicy: z.enum(['Always', 'IfNotPresent', 'Never']).default('IfNotPresent'),
+  /** Names of Secrets in the namespace of each Pod. */
+  imagePullSecrets: z.array(z.string()).default([]),
+  resources: z.looseObject({ requests: mapping.nullish(), limits: mapping.nullish() }).default({}),
+  securityContext: mapping.default({}),
+  logLevel: z.enum(['error', 'warn', 'info', 'debug']).default('info'),
+  args: z.array(z.string()).default([]),
+  env: z.array(mapping).default([]),
+});
+
+export type SidecarOptions = z.infer<typeof sidecarOptionsSchema>;

@@ -1,0 +1,87 @@
+// The container and the volumes of an injected sidecar. It is a native sidecar: it starts before the application, which
+// waits for its startup probe, and it gets SIGTERM after the application has ended, so a Job can complete.
+
+import { parseQuantity } from '#operator/resources/quantity.ts';
+import { sidecarTokenAudience } from '#proxy/contract/mesh-identity.ts';
+import { sidecarPorts } from '#proxy/contract/sidecar.ts';
+import type { SidecarOptions } from './options.ts';
+import { sidecarName, type Wishes } from './pod-wishes.ts';
+
+const token = { name: 'easegress-mesh-token', mountPath: '/var/run/easegress/mesh' };
+const state = { name: 'easegress-mesh-state', mountPath: '/var/lib/easegress' };
+
+export const caVariable = 'EASEGRESS_CA';
+
+export const sidecarVolumes = [
+  {
+    name: token.name,
+    projected: {
+      sources: [{ serviceAccountToken: { audience: sidecarTokenAudience, expirationSeconds: 3600, path: 'token' } }],
+    },
+  },
+  // It holds the private key, which must not reach the disk of the node.
+  { name: state.name, emptyDir: { medium: 'Memory', sizeLimit: '64Mi' } },
+] as const;
+
+export interface SidecarPlace {
+  readonly namespace: string;
+  /** PEM: the CAs of the operator. */
+  readonly ca: string;
+}
+
+export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { namespace, ca }: SidecarPlace) {
+  const probe = (path: string) => ({ httpGet: { path, port: sidecarPorts.admin }, timeoutSeconds: 5 });
+  return {
+    name: sidecarName,
+    image: options.image,
+    imagePullPolicy: options.imagePullPolicy,
+    restartPolicy: 'Always',
+    args: [
+      'sidecar',
+      `--service=${wishes.service}`,
+      `--namespace=${namespace}`,
+      `--port=${wishes.port}`,
+      '--name=$(POD_NAME)',
+      `--operator=${options.operator}`,
+      `--token-file=${token.mountPath}/token`,
+      `--state-dir=${state.mountPath}`,
+      // The application has ended by then, so there is nothing to accept connections for.
+      '--grace=0s',
+      '--deadline=5s',
+      `--log-level=${wishes.stated['log-level'] ?? options.logLevel}`,
+      ...options.args,
+    ],
+    env: [
+      { name: 'POD_NAME', valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'metadata.name' } } },
+      { name: caVariable, value: ca },
+      ...options.env,
+    ],
+    ports: (['incoming', 'outgoing', 'registry', 'admin'] as const).map((side) => ({
+      name: `mesh-${side}`,
+      containerPort: sidecarPorts[side],
+      protocol: 'TCP',
+    })),
+    resources: resourcesOf(wishes, options),
+    securityContext: options.securityContext,
+    volumeMounts: [{ ...token, readOnly: true }, state],
+    // A restart does not help a sidecar that waits for its operator or its ServiceMesh, so it gets an hour.
+    startupProbe: { ...probe('/readyz'), periodSeconds: 1, failureThreshold: 3600 },
+    readinessProbe: { ...probe('/readyz'), periodSeconds: 5, failureThreshold: 3 },
+    livenessProbe: { ...probe('/healthz'), periodSeconds: 10, failureThreshold: 6 },
+  };
+}
+
+/** Kubernetes refuses a request above its limit, so a default gives way to what the Pod states. */
+function resourcesOf({ stated }: Wishes, { resources }: SidecarOptions) {
+  const requests = { ...resources.requests };
+  const limits = { ...resources.limits };
+  for (const name of ['cpu', 'memory'] as const) {
+    const [request, limit] = [stated[`${name}-request`], stated[`${name}-limit`]];
+    if (request !== undefined) requests[name] = request;
+    if (limit !== undefined) limits[name] = limit;
+    const exceeds = (parseQuantity(requests[name]) ?? 0) > (parseQuantity(limits[name]) ?? Infinity);
+    if (exceeds && request === undefined) requests[name] = limits[name];
+    else if (exceeds && limit === undefined) limits[name] = request;
+  }
+  return { ...resources, requests, limits };
+}

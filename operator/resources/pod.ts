@@ -1,0 +1,28 @@
+// Pods of the mesh. Only the metadata of those that ask for a sidecar is read: canaries select instances by their labels.
+
+import { z } from 'zod';
+import type { ResourceKind } from './kind.ts';
+
+/** Asks for a sidecar. The value is the name of the service. */
+export const meshServiceLabel = 'easegress.megaease.com/mesh-service';
+/** Set together with the sidecar. A Pod that was created while no operator answered has neither. */
+export const sidecarLabel = 'easegress.megaease.com/sidecar';
+
+export const podKind = {
+  kind: 'Pod',
+  group: '',
+  version: 'v1',
+  plural: 'pods',
+  singular: 'pod',
+  shortNames: [],
+  body: 'spec',
+  optional: 'services of the mesh have no instances',
+  fetch: 'metadata',
+  label: meshServiceLabel,
+  annotations: 'unused',
+  feature: 'mesh',
+  live: true,
+  description: 'Its labels say whether an instance of the mesh has a sidecar, and which canaries it belongs to.',
+  schema: z.object({}),
+  columns: [],
+} as const satisfies ResourceKind;
