@@ -31,6 +31,8 @@ import { hostKeysOf, precedenceOf, precedenceText } from './hosts.ts';
 import { hostClaims, type Parsed, portClaims, serviceSlices, type SourcedPortClaim, straySlices } from './inputs.ts';
 import { defaultCertificateOf } from './certificates.ts';
 import { listenerCell, portClaimOf, portOrder } from './listeners.ts';
+import { meshClaims, type MeshClaimValue, meshServices } from './mesh/claims.ts';
+import { sidecarCell } from './mesh/sidecar.ts';
 import { routeMemberOf } from './route-members.ts';
 import { serviceUses, sliceUses } from './tenancy/addresses.ts';
 import { type AreaClaim, areaClaimsOf, hostAreaClaims, memberAreaClaims } from './tenancy/areas.ts';
@@ -46,6 +48,7 @@ type ClaimValue =
   | AreaClaim
   | PolicyClaim
   | RevisionClaim
+  | MeshClaimValue
   | KnativeClaim;
 
 export interface Claim {
@@ -117,6 +120,9 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
     add(ingresses, { key: '', member: memberId(source.origin), value: { tls: object.spec.tls.length > 0 } });
     const matches = tenancy === 'strict' ? hosts.flatMap(({ key }) => hostMatches(key)) : [];
     for (const claim of hostAreaClaims(source.origin, object.createdAt, matches)) add(claim.kind, claim);
+  }
+  for (const claim of object === null ? [] : meshClaims(object, source.origin)) {
+    add(claim.kind, claim.kind.name === meshServices.name ? { ...claim, output: sidecarCell } : claim);
   }
   if (object?.kind === 'IngressClass') for (const claim of classClaims(object)) add(claim.kind, claim);
   return claims.length === 0 ? noClaims : claims;

@@ -37,6 +37,7 @@ import { ingressListenerCell, ingressPorts } from './ingress/listeners.ts';
 import { ingressOfFiles, type IngressOptions, ingressOptions } from './ingress/options.ts';
 import { ingressCell } from './ingress/ingresses.ts';
 import { knativeIngressCell } from './knative/ingresses.ts';
+import { serviceMeshCell } from './mesh/service-mesh.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
 import { serverCell } from './routes.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
@@ -235,6 +236,7 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   Pipeline: pipelineCell,
   GlobalFilter: globalFilterCell,
   FunctionSpec: functionCell,
+  ServiceMesh: serviceMeshCell,
   Ingress: ingressCell,
   IngressClass: classCell,
   GatewayClass: gatewayClassCell,

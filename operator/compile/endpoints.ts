@@ -53,7 +53,7 @@ export const endpointsCell: CellKind<Output> = {
  * Merges the slices of a Service. A dual-stack Service lists every Pod in the slices of both families. Only the preferred
  * family is used, or the other one while the first has no endpoints, so that no Pod counts twice.
  */
-function addressesOf(slices: readonly Slice[], port: WantedPort, family: string): Address[] {
+export function addressesOf(slices: readonly Slice[], port: WantedPort, family: string): Address[] {
   const preferred = joined(slices, port, family === 'IPv6' ? 'IPv6' : 'IPv4');
   const usable = preferred.some(({ ready, terminating }) => ready || terminating);
   if (usable) return preferred;

@@ -76,7 +76,7 @@ export type ListenerReference =
 
 export interface RouteFacts {
   readonly kind: 'route';
-  /** Only the parentRefs that name a Gateway of ours. */
+  /** Only the parentRefs that name a Gateway of ours or a service of the mesh. */
   readonly parents: readonly ParentFacts[];
   /** The route is invalid as a whole. It applies to every parent that has no refusal of its own. */
   readonly refused?: Fault<RouteRefusal> | undefined;

@@ -8,6 +8,7 @@ import { filterDiagnostics } from './filter-diagnostics.ts';
 import { functionDiagnostics } from './function-diagnostics.ts';
 import { gatewayDiagnostics } from './gateway-diagnostics.ts';
 import { knativeDiagnostics } from './knative-diagnostics.ts';
+import { meshDiagnostics } from './mesh-diagnostics.ts';
 import { nginxDiagnostics } from './nginx-diagnostics.ts';
 import { resilienceDiagnostics } from './resilience-diagnostics.ts';
 import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
@@ -316,6 +317,7 @@ export const diagnosticCodes = {
   ...poolDiagnostics,
   ...tenancyDiagnostics,
   ...knativeDiagnostics,
+  ...meshDiagnostics,
   ...gatewayDiagnostics,
   ...backendDiagnostics,
   PortSettingConflict: {

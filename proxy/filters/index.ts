@@ -15,6 +15,7 @@ import { grpcProxy } from './grpc-proxy/filter.ts';
 import { headerLookup } from './header-lookup/filter.ts';
 import { headerToJson } from './header-to-json/filter.ts';
 import { kafka } from './kafka/filter.ts';
+import { meshAdaptor } from './mesh-adaptor/filter.ts';
 import { mirror } from './mirror/filter.ts';
 import { mock } from './mock/filter.ts';
 import { oidcAdaptor } from './oidc-adaptor/filter.ts';
@@ -49,6 +50,7 @@ const definitions: readonly FilterDefinition[] = [
   headerLookup,
   headerToJson,
   kafka,
+  meshAdaptor,
   mirror,
   mock,
   oidcAdaptor,

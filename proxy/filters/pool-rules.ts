@@ -52,7 +52,7 @@ export function checkPool(pool: Pool, path: string): PoolFinding[] {
   return found;
 }
 
-function checkMatcher(filter: RequestMatcher): [at: string, message: string][] {
+export function checkMatcher(filter: RequestMatcher): [at: string, message: string][] {
   if (filter.policy === '' || filter.policy === 'general') {
     if (Object.keys(filter.headers).length > 0 || filter.urls.length > 0) return [];
     return [['filter', 'the matcher has no conditions; set `headers`, `urls` or both']];

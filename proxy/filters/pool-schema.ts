@@ -49,7 +49,7 @@ export function asHttp(url: string): string {
   return url.startsWith('h2c:') ? `http:${url.slice('h2c:'.length)}` : url;
 }
 
-const requestMatcherSchema = z
+export const requestMatcherSchema = z
   .strictObject({
     policy: z
       .enum(['', 'general', 'ipHash', 'headerHash', 'random'])

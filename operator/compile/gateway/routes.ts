@@ -10,6 +10,8 @@ import type { RouteFacts } from '../gateway-facts.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import { objects, type Parsed } from '../inputs.ts';
+import { isService } from '../mesh/claims.ts';
+import { type MeshRoute, meshRouteCell } from '../mesh/routes.ts';
 import type { CompiledUnit } from '../result.ts';
 import { seniority } from '../tenancy/areas.ts';
 import { isStrict } from '../tenancy/hosts.ts';
@@ -49,7 +51,8 @@ export const routeCell: CellKind<Output> = {
     if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
     const route = parsed.object;
     const attachment = read.get(attachmentCell, key);
-    if (attachment.parents.length === 0) {
+    const mesh = route.spec.parentRefs.some(isService) ? read.get(meshRouteCell, key) : null;
+    if (attachment.parents.length === 0 && mesh === null) {
       return attachment.diagnostics.length === 0
         ? notOurs
         : { units: [], diagnostics: [...parsed.diagnostics, ...attachment.diagnostics] };
@@ -63,9 +66,16 @@ export const routeCell: CellKind<Output> = {
     const units = [...byUnit].flatMap(([unit, listeners]) => portUnits(compiling, unit, listeners));
     const served = units.length === 0 ? [] : [...units, ...actions.units];
     // Status reports on references even if the route is not served.
-    if (units.length === 0) for (const rule of route.spec.rules.keys()) actions.of(rule, nowhere);
-    diagnostics.push(...actions.diagnostics, ...duplicates(compiling, attachment));
-    return { units: served, diagnostics: distinct(diagnostics), facts: factsOf(compiling, attachment) };
+    if (units.length === 0 && attachment.parents.length > 0) {
+      for (const rule of route.spec.rules.keys()) actions.of(rule, nowhere);
+    }
+    diagnostics.push(...actions.diagnostics, ...duplicates(compiling, attachment), ...(mesh?.findings ?? []));
+    const all = new Map([...served, ...(mesh?.pipelines ?? [])].map((made) => [made.unit.name, made]));
+    return {
+      units: [...all.values()],
+      diagnostics: distinct(diagnostics),
+      facts: factsOf(compiling, attachment, mesh),
+    };
   },
 };
 
@@ -147,13 +157,18 @@ function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAtta
   });
 }
 
-function factsOf({ route, actions, excess }: Compiling, attachment: RouteAttachment): RouteFacts {
-  const parents = attachment.parents.map(({ index, reason, message }) =>
+function factsOf(
+  { route, actions, excess }: Compiling,
+  attachment: RouteAttachment,
+  mesh: MeshRoute | null,
+): RouteFacts {
+  const problems = [...actions.problems, ...(mesh?.problems ?? [])];
+  const gateways = attachment.parents.map(({ index, reason, message }) =>
     reason === 'Accepted' ? { index } : { index, refused: { reason, message } },
   );
   const { fault, rules } = route.spec;
   const { matches, diagnostics } = matchesOf(route);
-  const invalid = actions.problems.filter((problem) => problem.type === 'Accepted');
+  const invalid = problems.filter((problem) => problem.type === 'Accepted');
   const [first] = [
     ...[fault, excess?.message ?? null, ...rules.map((rule) => rule.fault)].flatMap((message) =>
       message === null ? [] : [unsupported(message)],
@@ -164,10 +179,10 @@ function factsOf({ route, actions, excess }: Compiling, attachment: RouteAttachm
   const isPartlyValid =
     excess === null &&
     matches.some(({ rule }) => rules[rule]?.fault === null && !invalid.some((problem) => problem.rule === rule));
-  const reference = actions.problems.find((problem) => problem.type === 'ResolvedRefs');
+  const reference = problems.find((problem) => problem.type === 'ResolvedRefs');
   return {
     kind: 'route',
-    parents,
+    parents: [...gateways, ...(mesh?.parents ?? [])],
     ...(first === undefined ? {} : isPartlyValid ? { dropped: first } : { refused: first }),
     ...(reference === undefined ? {} : { unresolved: { reason: reference.reason, message: reference.message } }),
   };

@@ -33,6 +33,17 @@ export type RuleProblem = { readonly rule: number; readonly message: string } & 
   | { readonly type: 'Accepted'; readonly reason: FilterFault['reason'] }
 );
 
+export type RuleBackend =
+  | Backend
+  | { readonly type: 'pipeline'; readonly name: string; readonly diagnostics: readonly Diagnostic[] };
+
+/** For a parent that is no Gateway, and has its own idea of backends. */
+interface OtherParent {
+  readonly backend: (ref: BackendReference, path: string) => RuleBackend;
+  /** For messages: where timeouts and retries are set instead. */
+  readonly limitsIn: string;
+}
+
 type Rule = HttpRule | GrpcRule;
 
 /** One of our filters, or the unit of a Pipeline. */
@@ -54,11 +65,13 @@ export class RuleActions {
   private readonly source: Source;
   private readonly rules: readonly Rule[];
   private readonly pipelines: RulePipelines;
+  private readonly parent: OtherParent | undefined;
   private readonly findings: Diagnostic[] = [];
   private readonly known = new Map<string, readonly RuleTarget[]>();
 
-  constructor(read: Reader, route: Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>) {
+  constructor(read: Reader, route: Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>, parent?: OtherParent) {
     this.read = read;
+    this.parent = parent;
     this.source = route.source;
     this.rules = route.object?.spec.rules ?? [];
     this.pipelines = new RulePipelines(read, route.source);
@@ -166,15 +179,17 @@ export class RuleActions {
     }
     for (const field of ['timeouts', 'retry'] as const) {
       if (stated[field] === undefined) continue;
-      const message = `\`${field}\` has no effect on ${ref.kind} ${ref.name}; set its timeouts and retries in that object`;
+      const message = `\`${field}\` has no effect on ${ref.kind} ${ref.name}; set its timeouts and retries in ${this.parent?.limitsIn ?? 'that object'}`;
       this.report('SuspiciousValue', `${use.path}.${field}`, message);
     }
     const last = found.type === 'pipeline' ? found.name : { ...found.filter, fields: found.filter.spec ?? {}, path };
     return { steps: [...own, last], policies: [], title: `${this.source.origin.namespace}/${ref.name}` };
   }
 
-  private backend({ index, place }: RuleUse, ref: BackendReference, path: string): Backend {
-    const found = backendOf(this.read, ref, { route: this.source.origin, path, gateway: place.gateway });
+  private backend({ index, place }: RuleUse, ref: BackendReference, path: string): RuleBackend {
+    const found =
+      this.parent?.backend(ref, path) ??
+      backendOf(this.read, ref, { route: this.source.origin, path, gateway: place.gateway });
     this.findings.push(...found.diagnostics);
     if (found.type === 'invalid' && found.unresolved !== null) {
       this.note({ rule: index, type: 'ResolvedRefs', ...found.unresolved });

@@ -65,7 +65,9 @@ export class Ancestors {
 function linksOf({ spec, namespace }: RawObject, facts: RouteFacts): readonly Link[] {
   if (facts.refused !== undefined) return [];
   const parentRefs = listOf(spec['parentRefs']);
-  const accepting = facts.parents.filter(({ refused }) => refused === undefined);
+  const accepting = facts.parents.filter(
+    ({ index, refused }) => refused === undefined && parentRefs[index]?.['kind'] !== 'Service',
+  );
   const gateways = new Set(accepting.map(({ index }) => nameOf(parentRefs[index] ?? {}, namespace)));
   const refs = listOf(spec['rules']).flatMap((rule) => {
     const backends = listOf(rule['backendRefs']);

@@ -1,31 +1,34 @@
-// Fields of MeshAdaptor (planned).
+// Fields of the MeshAdaptor filter, which gives requests the colour of a canary.
 
 import { z } from 'zod';
-import { flag, integer, list, map, text } from '#proxy/primitives/fields.ts';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { list } from '#proxy/primitives/fields.ts';
 import { headerEditSchema } from '../header-edit-schema.ts';
-import { plannedFilter } from '../planned-filter.ts';
-import { stringMatcherSchema } from '../string-matcher-schema.ts';
+import { checkMatcher } from '../pool-rules.ts';
+import { requestMatcherSchema } from '../pool-schema.ts';
 
-const matcherSchema = z.strictObject({
-  policy: text('Policy.', 64).optional(),
-  headers: map(stringMatcherSchema, 64, 'Conditions on headers.').default({}),
-  matchAllHeaders: flag('All must hold.').default(false),
-  permil: integer('Requests out of 1000.', 1, 1000).optional(),
-  headerHashKey: text('Header.').optional(),
+const spec = z.strictObject({
+  serviceCanaries: list(
+    z.strictObject({
+      header: headerEditSchema,
+      filter: requestMatcherSchema.meta({ description: 'Requests whose headers are changed.' }),
+    }),
+    256,
+    'Entries, tried in order; only the first match is applied.',
+  ).min(1),
 });
 
-export const meshAdaptorSchema = plannedFilter({
+export const meshAdaptorSchema = defineFilterSchema({
   kind: 'MeshAdaptor',
-  description: 'Marks requests of a canary in the mesh.',
+  description: 'Marks the requests of a canary with a header.',
+  spec,
   results: [],
-  spec: z.strictObject({
-    serviceCanaries: list(
-      z.strictObject({
-        header: headerEditSchema,
-        filter: matcherSchema.meta({ description: 'Which requests.' }),
-      }),
-      256,
-      'The first that fits is applied.',
-    ).min(1),
-  }),
+  status: 'beta',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+  check: ({ serviceCanaries }) =>
+    serviceCanaries.flatMap(({ filter }, index) =>
+      checkMatcher(filter).map(([at, message]): [string, string] => [`serviceCanaries[${index}].${at}`, message]),
+    ),
 });

@@ -732,6 +732,57 @@ spec:
                     password:
                       description: Password or API secret.
                       x-kubernetes-preserve-unknown-fields: true
+                serviceCanaries:
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    properties:
+                      header:
+                        type: object
+                        description: Header changes, applied in the order `del`, `set`, `add`.
+                        x-kubernetes-preserve-unknown-fields: true
+                        properties:
+                          set:
+                            type: object
+                            description: Headers to set. Existing headers of the same name are replaced.
+                            maxProperties: 64
+                            additionalProperties:
+                              type: string
+                              maxLength: 8192
+                              description: Header value.
+                          add:
+                            type: object
+                            description: Headers to add. Existing headers of the same name are kept.
+                            maxProperties: 64
+                            additionalProperties:
+                              type: string
+                              maxLength: 8192
+                              description: Header value.
+                      filter:
+                        type: object
+                        description: Requests whose headers are changed.
+                        x-kubernetes-preserve-unknown-fields: true
+                        properties:
+                          headers:
+                            type: object
+                            description: Conditions on request headers, by name. One match is enough unless `matchAllHeaders` is set.
+                            maxProperties: 64
+                            additionalProperties:
+                              type: object
+                              description: Condition on a string.
+                              x-kubernetes-preserve-unknown-fields: true
+                          urls:
+                            maxItems: 64
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            description: Conditions on method and path; one match is enough. If `headers` is set as well, both must match.
+                            x-kubernetes-list-type: atomic
+                  description: Entries, tried in order; only the first match is applied.
+                  x-kubernetes-list-type: atomic
                 percent:
                   type: number
                   description: Percentage of requests to copy, at random.

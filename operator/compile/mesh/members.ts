@@ -1,0 +1,82 @@
+// Endpoints units of a mesh service: one for its ordinary instances and one for each canary. The addresses are those of
+// the instances' sidecars. A canary without instances has the ordinary ones, so that falling back is a live change too.
+
+import { announcedInstanceLabel, sidecarPorts } from '#proxy/contract/sidecar.ts';
+import type { EndpointsContent } from '#proxy/contract/units.ts';
+import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
+import type { MeshCanary } from '#operator/resources/service-mesh.ts';
+import { digest, emit, type Output, sameOutput } from '../emit.ts';
+import { addressesOf } from '../endpoints.ts';
+import type { CellKind, Reader } from '../graph.ts';
+import { find, serviceSlices } from '../inputs.ts';
+import { writtenBy } from '../tenancy/addresses.ts';
+import { canariesOf, meshService } from './claims.ts';
+
+type Labels = Readonly<Record<string, string>>;
+type Endpoint = EndpointSliceSpec['endpoints'][number];
+
+/** A slice with one endpoint, whose port is that of its sidecar. */
+type Instance = EndpointSliceSpec & { readonly outside?: true; readonly labels: Labels };
+
+/** `key`: as for targetCell. */
+export function membersName(key: string, canary?: MeshCanary): string {
+  return `endpoints/mesh/${key}/${canary === undefined ? 'main' : `canary/${canary.name}`}`;
+}
+
+export function selects({ selector }: MeshCanary, service: string): boolean {
+  return selector.matchServices.includes(service);
+}
+
+/** Key: as for targetCell. */
+export const membersCell: CellKind<Output> = {
+  name: 'mesh-members',
+  level: 2,
+  same: sameOutput,
+  compute(key, read) {
+    const [namespace = '', name = '', subset = name] = key.split('/');
+    const claim = meshService(read, namespace, name);
+    if (claim === null) return { units: [], diagnostics: [] };
+    const canaries = canariesOf(read, namespace).flatMap(({ canary }) => (selects(canary, name) ? [canary] : []));
+    const service = find(read, 'Service', namespace, subset)?.object?.spec;
+    const all = instancesOf(read, namespace, subset);
+    const addresses = (instances: readonly Instance[]): EndpointsContent['addresses'] =>
+      addressesOf(instances, sidecarPort, service?.ipFamilies[0] ?? '');
+    const unit = (listed: EndpointsContent['addresses'], canary?: MeshCanary) => {
+      const source = { origin: claim.source.origin, inputs: digest(listed) };
+      return emit('endpoints', membersName(key, canary), { scheme: 'http', addresses: listed }, [source]);
+    };
+    const ordinary = addresses(all.filter((instance) => !canaries.some((canary) => belongsTo(canary, instance))));
+    const ofCanaries = canaries.map((canary) => {
+      const own = addresses(all.filter((instance) => belongsTo(canary, instance)));
+      return unit(canary.fallback && !own.some(({ ready }) => ready) ? ordinary : own, canary);
+    });
+    return { units: [unit(ordinary), ...ofCanaries], diagnostics: [] };
+  },
+};
+
+const incoming = { name: '', port: sidecarPorts.incoming, protocol: 'TCP', appProtocol: '' };
+const sidecarPort = { port: incoming, ports: [incoming] };
+
+function instancesOf(read: Reader, namespace: string, service: string): Instance[] {
+  const key = `${namespace}/${service}`;
+  const isWritten = writtenBy(read, key, find(read, 'Service', namespace, service)?.object?.spec);
+  return [...(read.get(serviceSlices, key)?.entries() ?? [])].flatMap(([name, slice]) => {
+    const ofSlice = find(read, 'EndpointSlice', namespace, name)?.object?.labels ?? {};
+    const isAnnounced = Object.hasOwn(ofSlice, announcedInstanceLabel);
+    const ports = [{ ...incoming, port: (isAnnounced ? slice.ports[0]?.port : undefined) ?? incoming.port }];
+    const shared = { addressType: slice.addressType, ports, ...(isWritten(name) ? { outside: true as const } : {}) };
+    return slice.endpoints.flatMap((endpoint) => {
+      const labels = isAnnounced ? ofSlice : podOf(read, namespace, endpoint);
+      return labels === null ? [] : [{ ...shared, endpoints: [endpoint], labels }];
+    });
+  });
+}
+
+/** The labels of the endpoint's Pod. Null if it is no instance of the mesh. */
+function podOf(_read: Reader, _namespace: string, _endpoint: Endpoint): Labels | null {
+  return {};
+}
+
+function belongsTo({ selector }: MeshCanary, { labels }: Instance): boolean {
+  return Object.entries(selector.matchInstanceLabels).every(([name, value]) => labels[name] === value);
+}

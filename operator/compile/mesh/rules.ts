@@ -1,0 +1,58 @@
+// The rule by which sidecars call a mesh service: its host names, and its routes if it has any. All callers share it.
+
+import { openPath } from '#proxy/contract/open-path.ts';
+import type { HostMatch, PathContent } from '#proxy/contract/units.ts';
+import { emit, type Output, sameOutput, type Source } from '../emit.ts';
+import type { CellKind } from '../graph.ts';
+import { meshRoutes, meshService } from './claims.ts';
+import { answer, compileFilters } from './pipeline.ts';
+import { meshRouteCell, orderedPaths } from './routes.ts';
+import { meshPipeline } from './target.ts';
+
+/** Key: `namespace/service/local`, or `…/remote` for callers in other namespaces, which cannot use the short name. */
+export const meshRuleCell: CellKind<Output> = {
+  name: 'mesh-rule',
+  level: 8,
+  same: sameOutput,
+  compute(key, read) {
+    const [namespace = '', name = '', reach] = key.split('/');
+    const source = meshService(read, namespace, name)?.source;
+    if (source === undefined) return { units: [], diagnostics: [] };
+    const service = `${namespace}/${name}`;
+    const keys = Array.from(read.get(meshRoutes, service)?.entries() ?? [], ([, route]) => route);
+    const routes = keys.flatMap((route) => read.get(meshRouteCell, route)?.byService[name] ?? []);
+    const rule = (paths: PathContent[], sources: [Source, ...Source[]]) =>
+      emit(
+        'rule',
+        `rule/mesh/${key}`,
+        { hosts: hostsOf(namespace, name, reach === 'local'), ipFilter: null, paths },
+        sources,
+      );
+    if (routes.length === 0) {
+      const path = { ...openPath, pipeline: meshPipeline(read, namespace, name) };
+      return { units: [rule([path], [source])], diagnostics: [] };
+    }
+    // Without this last path, a request that only lacks a header would get 400.
+    const unmatched = compileFilters(read, [answer(404, `No route of service ${service} matches the request.`)], {
+      key: `${service}/unmatched/${reach}`,
+      title: `${service}#unmatched`,
+      source,
+    });
+    const paths = [...orderedPaths(routes), { ...openPath, pipeline: unmatched.name }];
+    return {
+      units: [rule(paths, [source, ...routes.map((route) => route.source)]), ...unmatched.units],
+      diagnostics: [],
+    };
+  },
+};
+
+/** The first is the name under which sidecars list the service in their registry. */
+function hostsOf(namespace: string, name: string, isLocal: boolean): HostMatch[] {
+  const long = `${name}.${namespace}.svc`;
+  const exact = [...(isLocal ? [name] : []), `${name}.${namespace}`, long];
+  return [
+    ...exact.map((value): HostMatch => ({ kind: 'exact', value })),
+    { kind: 'prefix', value: `${long}.` },
+    { kind: 'suffix', value: `.${long}.cluster.local` },
+  ];
+}

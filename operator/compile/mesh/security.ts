@@ -1,0 +1,62 @@
+// What mutual TLS adds to the units of a mesh service. The receiver decides by the caller's certificate, so a caller that
+// avoids its own sidecar gains nothing.
+
+import { anonymousCaller, meshUpstreamTls, workloadId } from '#proxy/contract/mesh-identity.ts';
+import { openPath } from '#proxy/contract/open-path.ts';
+import type { ListenerContent, PathContent, UpstreamContent } from '#proxy/contract/units.ts';
+import { accountsOf, globalTenant, type MeshService } from '#operator/resources/service-mesh.ts';
+import type { Reader } from '../graph.ts';
+import type { DirectoryEntry, ServiceClaim } from './claims.ts';
+import { servicesNamed } from './directory.ts';
+
+export function connectionTo({ service, mode, source }: ServiceClaim): Partial<UpstreamContent> {
+  if (mode === 'disable') return {};
+  const ids = accountsOf(service).map((account) => workloadId(source.origin.namespace, account));
+  return { endpointScheme: 'https', tls: meshUpstreamTls(ids) };
+}
+
+export function incomingTls({ mode }: ServiceClaim): Pick<ListenerContent, 'meshTls'> {
+  return mode === 'disable' ? {} : { meshTls: mode };
+}
+
+/** Servers disagree on the meaning of dot segments, so such a path could lead out of the allowed ones. */
+const dotSegment = String.raw`[/\\]\.\.?(?:[/\\;]|$)`;
+
+interface Pipelines {
+  readonly application: string | null;
+  /** Makes the pipeline that answers 403. */
+  readonly forbidden: () => string | null;
+}
+
+/** Callers that have no path get 404, as for a service that does not exist. */
+export function incomingPaths(read: Reader, claim: ServiceClaim, { application, forbidden }: Pipelines): PathContent[] {
+  const { service, mode, source } = claim;
+  const { namespace } = source.origin;
+  const open = { ...openPath, pipeline: application };
+  if (mode === 'disable' || service.tenant === globalTenant) return [open];
+  const named = ({ from }: Grant) => from.flatMap((reference) => servicesNamed(read, reference, namespace));
+  const tenant = servicesNamed(read, '*', namespace).filter((entry) => entry.tenant === service.tenant);
+  const unlimited = idsOf([...tenant, ...service.allow.filter((grant) => !isLimited(grant)).flatMap(named)]);
+  const first = { ...open, callers: mode === 'permissive' ? [anonymousCaller, ...unlimited] : unlimited };
+  const limited = service.allow.filter((grant) => isLimited(grant) && named(grant).length > 0);
+  if (limited.length === 0) return [first];
+  const refused = { ...openPath, callers: idsOf(limited.flatMap(named)), pipeline: forbidden() };
+  const granted = limited.map((grant) => ({
+    ...open,
+    callers: idsOf(named(grant)),
+    methods: grant.methods,
+    pathRegexp: grant.pathRegex === undefined ? '' : `^(?:${grant.pathRegex})$`,
+  }));
+  return [first, { ...refused, pathRegexp: dotSegment }, ...granted, refused];
+}
+
+type Grant = MeshService['allow'][number];
+
+function isLimited({ methods, pathRegex }: Grant): boolean {
+  return methods.length > 0 || pathRegex !== undefined;
+}
+
+function idsOf(services: readonly DirectoryEntry[]): string[] {
+  const ids = services.flatMap(({ namespace, accounts }) => accounts.map((account) => workloadId(namespace, account)));
+  return [...new Set(ids)].toSorted();
+}
