@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { operatorName } from '#proxy/contract/messages.ts';
 import { filters } from '#proxy/filters/index.ts';
 import { unitKinds } from '#proxy/contract/units.ts';
+import { IdentityKeeper, type KeeperOptions } from '#proxy/identity/identity-keeper.ts';
 import { startAdmin, type Admin } from '#proxy/process/admin.ts';
 import { build } from '#proxy/process/build.ts';
 import { watchDescriptors } from '#proxy/process/descriptors.ts';
@@ -32,7 +33,7 @@ import type { RequestHooks } from '#proxy/data-plane/thread.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
-import { startServing } from '#proxy/runtime/serving.ts';
+import { startServing, type Serving } from '#proxy/runtime/serving.ts';
 import { answerAboutRequests } from '#proxy/sample/questions.ts';
 import { fileSource } from '#proxy/sources/file.ts';
 import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
@@ -46,7 +47,9 @@ import { proxyTracingOf } from './tracing-settings.ts';
 
 export interface ProxyOptions {
   /** Default: the operator that the settings name. */
-  readonly source?: (settings: ProxySettings, log: Log) => UnitSource;
+  readonly source?: (settings: ProxySettings, log: Log, identity: IdentityKeeper) => UnitSource;
+  /** For a sidecar: its service, and the folder for its certificate. */
+  readonly sidecar?: Pick<KeeperOptions, 'member' | 'stateDir'>;
   /** What the source talks to. Default: the runtime. */
   readonly sink?: (runtime: Runtime) => UnitSink;
   /** A further reason why /readyz fails. */
@@ -66,6 +69,7 @@ export interface Proxy extends AsyncDisposable {
   readonly metrics: Metrics;
   readonly admin: Admin;
   readonly runtime: Runtime;
+  readonly identity: IdentityKeeper;
   /** Accepts for the grace period, then lets requests end until the deadline. */
   drain(): Promise<void>;
 }
@@ -98,7 +102,10 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     options.fatal ?? endProcess(log),
   );
   const runtime = run.use(serving.runtime);
-  taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? null;
+  const identity = run.use(
+    await openIdentity({ ...settings, member: null, ...options.sidecar }, { serving, log, metrics }),
+  );
+  taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? identity.notReady();
   registerMetrics(metrics, serving);
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);
@@ -118,7 +125,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   if (settings.threads > 0) admin.action('crash-thread', () => crashThread(runtime));
   admin.debug('explain', (query) => describeRequest(runtime, settings.portOffset, query));
   options.pages?.(admin, metrics);
-  const source = run.use((options.source ?? sourceOf)(settings, log));
+  const source = run.use((options.source ?? sourceOf)(settings, log, identity));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
   await source.start(options.sink?.(runtime) ?? runtime);
   if (settings.threads === 0) setTimeout(trimHeap, 1000).unref();
@@ -130,12 +137,27 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     metrics,
     admin,
     runtime,
+    identity,
     async drain() {
       await runtime.drain(settings.grace, settings.deadline, settings.readyUntil);
       await handOverData(serving.sharedData);
     },
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };
+}
+
+/** A sidecar asks for its certificate of the mesh at once, and a proxy of the gateway when a unit needs it. */
+async function openIdentity(
+  settings: Omit<KeeperOptions, 'log' | 'use'>,
+  { serving: { mesh, runtime }, log, metrics }: { readonly serving: Serving } & Pick<Proxy, 'log' | 'metrics'>,
+): Promise<IdentityKeeper> {
+  const keeper = new IdentityKeeper({ ...settings, log, use: (credentials) => mesh.take(credentials) });
+  if (settings.operator.length === 0) return keeper;
+  keeper.register(metrics);
+  await keeper.load();
+  if (settings.member === null) void mesh.needed.promise.then(() => keeper.start(runtime.notReady() === null));
+  else keeper.start();
+  return keeper;
 }
 
 /** How old what is served may be: known from the start, whether an operator answers or not. */
@@ -173,7 +195,7 @@ export async function runProxy(settings: ProxySettings, options: ProxyOptions = 
   await proxy.drain();
 }
 
-function sourceOf(settings: ProxySettings, log: Log): UnitSource {
+function sourceOf(settings: ProxySettings, log: Log, { readCa, headers }: IdentityKeeper): UnitSource {
   if (settings.units !== '') return fileSource(settings.units, log);
   if (settings.operator.length === 0) throw new SettingsError('one of --operator and --units is needed');
   if (settings.tokenFile === '') throw new SettingsError('--operator needs --token-file');
@@ -181,14 +203,15 @@ function sourceOf(settings: ProxySettings, log: Log): UnitSource {
   return streamSource({
     addresses: settings.operator,
     serverName: operatorName,
-    readCa: async () => (settings.ca === '' ? readFile(settings.caFile, 'utf8') : settings.ca),
+    readCa,
+    headers,
     readToken: () => readFile(settings.tokenFile, 'utf8'),
     self: proxySelf(settings.name),
     log,
   });
 }
 
-export function proxySelf(name: string): ProxySelf {
+function proxySelf(name: string): ProxySelf {
   return { name, build, unitKinds: Object.keys(unitKinds), filterKinds: [...filters.keys()] };
 }
 

@@ -226,6 +226,10 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/publish/identity': {
     rooms: ['operator/publish', 'operator/kubernetes', 'proxy/process', ...contract],
   },
+  'operator/publish/mesh-identity': {
+    rooms: ['operator/publish', 'operator/publish/identity', 'proxy/process', ...contract],
+    packages: ['zod'],
+  },
   'operator/publish/identity/signed-token.ts': {
     rooms: ['operator/publish/identity', 'operator/kubernetes'],
     packages: ['jose'],
@@ -239,6 +243,8 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/console/page-files.ts': { rooms: ['operator/console/page-build.ts'] },
   // Opens what the operator consists of, one file for each part.
   'operator/startup': { rooms: ['operator', 'proxy/process', 'proxy/primitives'] },
+  'operator/startup/mesh-accounts.ts': { rooms: ['operator', ...contract] },
+  'operator/startup/open-mesh-identity.ts': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/startup/open-functions.ts': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/peers': {
     rooms: [

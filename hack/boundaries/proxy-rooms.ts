@@ -231,6 +231,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   },
   // A proxy beside one instance of a service in the mesh.
   'proxy/sidecar': { rooms: ['proxy'], packages: ['zod'] },
+  // The certificate with which a proxy is a member of the mesh.
+  'proxy/identity': { rooms: ['proxy/process', 'proxy/sources', ...contract], packages: ['zod'] },
   'proxy/sources': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },
   'proxy/main.ts': { rooms: ['proxy'] },

@@ -9,6 +9,10 @@ export interface VerifiedIdentity {
   readonly validForMs: number | null;
   /** Where it runs, in a cluster. */
   readonly pod?: PodIdentity;
+  /** Only from a verifier that accepts any ServiceAccount. */
+  readonly serviceAccount?: string;
+  /** The SPIFFE ID that it may get a certificate for. */
+  readonly meshId?: string;
 }
 
 export interface PodIdentity {

@@ -12,6 +12,7 @@ import { gatewayServiceFields, gatewayServicesFault } from './gateway-services.t
 import { ingressFields } from './ingress.ts';
 import { injectionFault, injectionFields } from './injection.ts';
 import { knativeFault } from './knative.ts';
+import { meshIdentityFields } from './mesh-identity.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
 import { tenancyFields } from './tenancy.ts';
@@ -79,6 +80,7 @@ export const operatorSettingsSchema = z
     ...ingressFields,
     ...gatewayServiceFields,
     ...injectionFields,
+    ...meshIdentityFields,
     ...fleetFields,
     ...clusterFields,
     ...publishFields,

@@ -14,6 +14,7 @@ import type { OperatorSettings } from '#operator/settings/settings.ts';
 import type { Control } from './control.ts';
 import type { OperatorKit } from './kit.ts';
 import { followIdentity, type Identity } from './open-identity.ts';
+import { openMeshIdentity } from './open-mesh-identity.ts';
 import { openPeers, openYielding, type Replica } from './open-replicas.ts';
 
 export interface FleetKit extends OperatorKit {
@@ -65,15 +66,16 @@ export async function openPush(
   kit: FleetKit,
 ): Promise<PushServer> {
   const { identity, metrics, log, run } = kit;
-  const { sessions } = kit.control;
+  const { sessions, store } = kit.control;
+  const mesh = openMeshIdentity(settings, { ...kit, store });
   const push = run.use(
     await startPushServer({
       address: settings.listen,
       certificate: () => identity.authority.issue(identity.names),
-      verifier: identity.verifier,
+      verifier: mesh.verifier,
       sessions,
       unready: yields,
-      doors,
+      doors: new Map([...doors, ...mesh.doors]),
       log,
     }),
   );

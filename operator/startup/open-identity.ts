@@ -12,6 +12,7 @@ import { openAuthority, type Authority } from '#operator/publish/identity/author
 import { openClusterIdentity, type ClusterIdentity } from '#operator/publish/identity/cluster-identity.ts';
 import { registerIdentityMetrics } from '#operator/publish/identity/identity-metrics.ts';
 import { tokenFileVerifier } from '#operator/publish/identity/token-file.ts';
+import { anyService } from '#operator/publish/mesh-identity/mesh-verifier.ts';
 import type { PushServer } from '#operator/publish/server.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { IdentityVerifier } from '#operator/publish/verifier.ts';
@@ -20,6 +21,8 @@ import type { OperatorSettings } from '#operator/settings/settings.ts';
 export interface Identity {
   readonly authority: Authority;
   readonly verifier: IdentityVerifier;
+  /** For the tokens of sidecars. It does not know their services. */
+  readonly sidecars: IdentityVerifier;
   /** What only a cluster has; null elsewhere. */
   readonly cluster: ClusterIdentity | null;
   /** Names in the server certificate, beside the authority's own. */
@@ -45,7 +48,7 @@ export async function openIdentity(settings: OperatorSettings, kit: IdentityKit)
   const tokenFile = settings.tokenFile === '' ? join(settings.stateDir, 'token') : settings.tokenFile;
   const verifier = await tokenFileVerifier(tokenFile);
   kit.log.info({ ca: authority.path, tokenFile }, 'proxies need these two files to connect');
-  return { authority, verifier, cluster: null, names };
+  return { authority, verifier, sidecars: await tokenFileVerifier(tokenFile, anyService), cluster: null, names };
 }
 
 /** Keeps certificates and the session ticket secret in sync with the API server. */
@@ -56,7 +59,7 @@ export function followIdentity(
   run.defer(authority.onChange(() => push.renew()));
   if (cluster === null) return;
   run.use(cluster.shareTickets((secret) => sessions.shareTickets(secret)));
-  registerIdentityMetrics(metrics, { proxy: cluster.push, replica: cluster.peers });
+  registerIdentityMetrics(metrics, { proxy: cluster.push, replica: cluster.peers, sidecar: cluster.sidecars });
 }
 
 interface IdentityUsers {
@@ -88,5 +91,5 @@ async function ofCluster(
       ...(signal === undefined ? {} : { signal }),
     }),
   );
-  return { authority: cluster.authority, verifier: cluster.push, cluster };
+  return { authority: cluster.authority, verifier: cluster.push, sidecars: cluster.sidecars, cluster };
 }

@@ -35,22 +35,6 @@ export function meshUpstreamTls(ids: readonly string[]) {
   return { verify: true, ca: '', certificate: '', key: '', mesh: true as const, subjectAltNames: [...ids] };
 }
 
-export interface MeshService {
-  readonly namespace: string;
-  readonly service: string;
-}
-
-/** What a sidecar presents to the operator: its token, and the service that it asks to be. */
-export function sidecarBearer({ namespace, service }: MeshService, token: string): string {
-  return `mesh/${namespace}/${service}/${token}`;
-}
-
-/** Null if it is not that of a sidecar. Nothing in the result has been verified. */
-export function readSidecarBearer(bearer: string): (MeshService & { readonly token: string }) | null {
-  const [, namespace, service, token] = /^mesh\/([a-z0-9-]{1,63})\/([\w.-]{1,253})\/(.+)$/.exec(bearer) ?? [];
-  return namespace === undefined || service === undefined || token === undefined ? null : { namespace, service, token };
-}
-
 /** On the push port. The stream carries one request and one response, framed like push messages. */
 export const signingPath = '/mesh/v1/certificate';
 

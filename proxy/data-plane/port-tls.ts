@@ -16,6 +16,7 @@ export interface PortTlsOptions {
   readonly secret: TicketSecret;
   /** Certificate for ports that have no usable one. */
   readonly selfMade: KeyedCertificate;
+  readonly mesh?: TlsKit['mesh'];
   /** Counters of the thread. */
   readonly cells: SeriesHandle;
   readonly log: Log;
@@ -54,6 +55,7 @@ export class PortTls {
       listener,
       certificates,
       tickets: this.tickets,
+      mesh: () => this.options.mesh?.() ?? null,
       wallClock,
       onUnusable: (certificate, reason) =>
         log.error({ listener, certificate, reason }, 'certificate is unusable; serving the default one'),

@@ -22,6 +22,8 @@ import { addOne, meterOf, type SeriesHandle, SeriesPages, threadCell, tunnelCell
 import { labelOf } from '#proxy/records/series-names.ts';
 import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { IdleConnections } from '#proxy/upstream/idle.ts';
+import { MeshClient } from '#proxy/upstream/mesh-client.ts';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { createDataPlane } from './data-plane.ts';
 import { type AccessLogStart, openAccessLog } from './open-access-log.ts';
@@ -97,6 +99,7 @@ export interface ThreadStart extends AccessLogStart {
   readonly ticketSecret: TicketSecret;
   /** Certificate for ports without one, the same in all threads. */
   readonly selfMade: KeyedCertificate;
+  readonly meshCredentials?: MeshCredentials | null;
 }
 
 export function startPlane(start: ThreadStart, answer: (message: FromThread) => void): DataPlane {
@@ -121,7 +124,15 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
     counted: countSpans(series.thread),
   });
   const { ticketSecret: secret, selfMade } = start;
-  const tls = new PortTls({ secret, selfMade, cells: series.thread, log, wallClock: () => Date.now() });
+  const mesh = new MeshClient(start.meshCredentials, () => answer({ type: 'meshNeeded' }));
+  const tls = new PortTls({
+    secret,
+    selfMade,
+    mesh: () => mesh.credentials,
+    cells: series.thread,
+    log,
+    wallClock: () => Date.now(),
+  });
   const thread = new DataThread({
     index: start.index,
     count: start.count ?? 1,
@@ -138,6 +149,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       ...clock,
       random: Math.random,
       connectPolicy,
+      mesh,
       common: {
         now: processNow,
         counters: (key, slots) => arena.counters(key, slots),
@@ -201,6 +213,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   return {
     ...bound(plane),
     tickets: (secret) => tls.takeSecret(secret),
+    meshCredentials: (credentials) => mesh.take(credentials),
     topic: (topic, values) => thread.hear(topic, values),
     cacheSegments(segments) {
       cache.replaceSegments(segments);

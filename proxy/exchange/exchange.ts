@@ -35,6 +35,8 @@ export interface RequestHead {
   headers: HeaderList;
   /** The HTTP version received: `1.0`, `1.1`, `2`. Absent if the gateway created the message. */
   readonly version?: string | undefined;
+  /** The caller's SPIFFE ID for the router, if the mesh has verified one. */
+  caller?: string;
 }
 
 export interface ResponseHead {
@@ -110,6 +112,8 @@ export interface PeerTls {
   /** Why the certificate is not valid, as a code of OpenSSL such as `CERT_REVOKED`. */
   readonly certificateError?: string | undefined;
   readonly certificate: PeerCertificate | null;
+  /** The SPIFFE ID of a certificate that the mesh has issued. */
+  readonly meshId?: string | undefined;
 }
 
 export interface PeerCertificate {

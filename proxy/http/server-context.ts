@@ -112,6 +112,12 @@ export function tellVerification(socket: TLSSocket, verification: HostVerificati
   verifications.set(socket, verification);
 }
 
+const meshCallers = new WeakMap<TLSSocket, string>();
+
+export function tellMeshCaller(socket: TLSSocket, id: string): void {
+  meshCallers.set(socket, id);
+}
+
 /** Plain data, because an exchange has no reference to the socket and may outlive it. */
 function peerTls(socket: TLSSocket): PeerTls {
   const { servername } = socket as { readonly servername?: string | false | null };
@@ -128,6 +134,7 @@ function peerTls(socket: TLSSocket): PeerTls {
     clientPolicy: host?.policy,
     certificateError: host?.error,
     certificate: certificate === undefined ? null : peerCertificate(certificate),
+    meshId: meshCallers.get(socket),
   };
 }
 

@@ -16,6 +16,8 @@ export interface ArrivalOwner {
   onUnrelayed(): void;
   /** The protocol is known. `first` is the data read so far. */
   onStarted(arrival: Arrival, protocol: ProtocolName, first: Buffer): void;
+  /** TLS on a port without a TLS policy. `hello` is the data read so far. */
+  onTls(arrival: Arrival, hello: Buffer): void;
   onClosed(connection: ServedConnection): void;
 }
 
@@ -85,7 +87,8 @@ export class Arrival implements ServedConnection, SocketOwner {
       return;
     }
     const protocol = sniff(this.first);
-    if (protocol === 'tls' || protocol === 'unknown') this.socket.destroy();
+    if (protocol === 'tls') this.owner.onTls(this, this.first);
+    else if (protocol === 'unknown') this.socket.destroy();
     else if (protocol !== null) this.owner.onStarted(this, protocol, this.first);
   }
 

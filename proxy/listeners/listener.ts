@@ -28,6 +28,7 @@ import { figure, turnedAway, type TurnedAway } from './figures.ts';
 import { Arrival, type ArrivalOwner } from './arrival.ts';
 import { ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
+import { closeAtExpiry, MeshAcceptor } from './mesh-acceptor.ts';
 import { Passthrough, type PassthroughRoute } from './passthrough.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
@@ -89,6 +90,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private readonly sockets: ListenSockets;
   private context: ServerContext;
   private acceptor: TlsDispatcher | null = null;
+  private readonly mesh: MeshAcceptor;
   /** Raw sockets during their TLS handshake. */
   private readonly handshakes = new Map<Socket, Arrival>();
   /** The terms of open connections. If they change, connections close after their next response. */
@@ -110,6 +112,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.options = options;
     const { content, limits } = options;
     this.handshakeTimeout = Math.min(longestHandshakeMs, limits.headerTimeout);
+    this.mesh = new MeshAcceptor(options.tls, this);
+    this.mesh.mode = content.meshTls;
     this.maxConnections = content.maxConnections;
     this.policy = policyOf(content);
     this.ready = content.tls === undefined;
@@ -150,6 +154,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.maxConnections = content.maxConnections;
     this.follow(content);
     if (content.tls !== undefined) this.secure(content.tls);
+    this.mesh.mode = content.meshTls;
+    for (const connection of this.open) if (this.mesh.forbids(connection)) connection.close();
     this.ready = true;
     this.admitWaiting();
   }
@@ -254,8 +260,14 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   }
 
   onStarted(arrival: Arrival, protocol: ProtocolName, first: Buffer): void {
+    if (this.mesh.refusesCleartext(arrival)) return;
     this.open.delete(arrival);
     this.serve(arrival.socket, protocol).receive(first);
+  }
+
+  onTls(arrival: Arrival, hello: Buffer): void {
+    this.handshakes.set(arrival.socket, arrival);
+    this.mesh.accept(arrival, hello);
   }
 
   onSecure(raw: Socket, socket: TLSSocket): void {
@@ -269,6 +281,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.open.delete(arrival);
     keepClient(socket, raw);
     const connection = this.serve(socket, protocolOf(socket.alpnProtocol));
+    closeAtExpiry(connection, socket);
     // The settings may have changed during the handshake.
     if (connection.peer?.tls?.clientPolicy !== undefined) this.closeIfOutdated(connection);
   }
@@ -430,6 +443,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     if (this.counters.open > 0 || this.sockets.listening) return;
     unwatchClock(this);
     this.keep(0);
+    this.mesh.dispose();
     this.acceptor?.dispose();
   }
 

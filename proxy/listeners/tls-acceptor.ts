@@ -21,6 +21,7 @@ import {
 } from 'node:tls';
 import { constants } from 'node:crypto';
 import type { HostTls } from '#proxy/contract/host-tls.ts';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import type { TlsContent } from '#proxy/contract/units.ts';
 import { tellVerification } from '#proxy/http/server-context.ts';
 import { tieTransport } from '#proxy/http/socket-events.ts';
@@ -69,6 +70,8 @@ export interface TlsKit {
   readonly onDefault?: (host: string, served: ServedCertificate) => void;
   readonly onFailed?: (failure: FailedHandshake) => void;
   readonly onContext?: ContextCount;
+  /** The current credentials of the process. */
+  readonly mesh?: () => MeshCredentials | null;
   /** Maximum number of concurrent handshakes. */
   readonly maxHandshakes?: number;
 }

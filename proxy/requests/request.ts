@@ -28,6 +28,7 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
   const { port } = listener;
   return (exchange) => {
     const { head, peer } = exchange;
+    if (peer.tls?.meshId !== undefined) head.caller = peer.tls.meshId;
     const address = realIp(head, peer.address, port.trustedPeers);
     const run = new RequestRun(listener, exchange, address);
     if (listener.requestIds) {

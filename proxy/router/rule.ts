@@ -25,6 +25,8 @@ export interface CompiledPath<T = unknown> {
   readonly regexpLiteral: string;
   /** The length that `regexp` counts as where the longest path wins. */
   readonly regexpLength: number;
+  /** Null = anybody. */
+  readonly callers: ReadonlySet<string> | null;
   readonly methods: readonly string[];
   readonly headers: Conditions | null;
   readonly queries: Conditions | null;
@@ -195,6 +197,7 @@ function compilePath<T>(
     regexp: pathRegexp === '' ? null : buildAt(unit, `${at}.pathRegexp`, () => compile(pathRegexp)),
     regexpLiteral: anchoredLiteral(pathRegexp),
     regexpLength: content.pathLength ?? 0,
+    callers: content.callers === undefined ? null : new Set(content.callers),
     methods: content.methods,
     headers: compileConditions(unit, `${at}.headers`, headers, content.matchAllHeader),
     queries: compileConditions(unit, `${at}.queries`, content.queries, content.matchAllQuery),
@@ -236,6 +239,7 @@ function compilePatterns<T>(unit: string, paths: readonly CompiledPath<T>[], ope
 /** True if the path has no conditions. */
 export function isPlain<T>(path: CompiledPath<T>): boolean {
   const { methods, headers, queries, ipFilter, chance } = path;
+  if (path.callers !== null) return false;
   return methods.length === 0 && headers === null && queries === null && ipFilter === null && chance === 1;
 }
 

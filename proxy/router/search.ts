@@ -1,6 +1,7 @@
 // The state of one lookup: the best candidate so far and the conditions that failed. The latter determine the status if
 // nothing matches, in the order 403, 400, 405, 404.
 
+import { anonymousCaller } from '#proxy/contract/mesh-identity.ts';
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -66,6 +67,7 @@ export class Search<T> {
 
   /** Conditions of a path whose text matched, in Easegress's order. */
   accepts(path: CompiledPath<T>): boolean {
+    if (path.callers !== null && !path.callers.has(this.head.caller ?? anonymousCaller)) return false;
     if (path.methods.length > 0 && !path.methods.includes(this.head.method)) {
       this.methodRefused ||= !this.conditionsSelect || this.holds(path);
       return false;

@@ -26,6 +26,7 @@ import { Fleet } from './fleet.ts';
 import { Breakers } from './breakers.ts';
 import { easegressCounters } from './easegress-slots.ts';
 import { FilterEvents } from './filter-events.ts';
+import type { MeshClient } from '#proxy/upstream/mesh-client.ts';
 import { LiveStates } from './live-states.ts';
 import { NamesInUse } from './names.ts';
 import { planChange, type Plan, type PlanKit } from './plan.ts';
@@ -59,6 +60,7 @@ export interface RuntimeKit {
   readonly series: SeriesTable;
   /** For health checks. */
   readonly connectPolicy: ConnectPolicy;
+  readonly mesh?: MeshClient;
   /** Called with the number of units in each change. */
   readonly applied?: (units: number) => void;
   /** The ticket secrets for threads that start later; absent if no fleet secret is distributed. */
@@ -142,7 +144,13 @@ class MainRuntime implements Runtime {
     this.memory = new SharedMemory(kit.series, kit.series.threadCount);
     this.pools = new PoolMonitor({
       log: kit.log,
-      upstream: { now: kit.now, timer: kit.timer, random: Math.random, connectPolicy: kit.connectPolicy },
+      upstream: {
+        now: kit.now,
+        timer: kit.timer,
+        random: Math.random,
+        connectPolicy: kit.connectPolicy,
+        mesh: kit.mesh,
+      },
       // The data threads report a full arena.
       arena: new SharedArena(this.memory.arena, () => {}),
       unit: (name) => this.units.accepted.get(name),

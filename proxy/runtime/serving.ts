@@ -22,6 +22,7 @@ import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
 import { shareFigures } from './fleet-figures.ts';
 import { filterFamilies } from './filter-events.ts';
+import { MeshHolder } from './mesh-holder.ts';
 import { poolStates } from './pool-reports.ts';
 import { shareLimits } from './fleet-limits.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
@@ -77,6 +78,7 @@ export interface Serving {
   readonly series: SeriesTable;
   readonly cache: CacheManager;
   readonly parts: ThreadParts;
+  readonly mesh: MeshHolder;
   readonly sharedData: SharedData;
   /** The process's capacity for client connections. */
   readonly clients: ClientPlaces;
@@ -110,6 +112,7 @@ export async function startServing(
   const maxClients = clientsFor(descriptorLimit(), count, log);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
   const sharedData = await openSharedData(settings, log);
+  const mesh = new MeshHolder();
   const failing = new FailingServers(log);
   // Threads have nothing to report before they get units, which is after the runtime has started.
   let parts: ThreadParts | null = null;
@@ -119,6 +122,7 @@ export async function startServing(
     timer,
     series,
     tickets,
+    mesh: mesh.client,
     applied: trimAfter,
     resolver: (changed) => createResolver({ lookup: allAddresses, timer, changed, failing: failingName(log) }),
     connectPolicy: connectPolicyOf(settings),
@@ -138,6 +142,7 @@ export async function startServing(
         maxClients,
         ticketSecret: tickets.at(Date.now()),
         selfMade,
+        meshCredentials: mesh.client.credentials,
       });
       return new ThreadGroup({
         count: Math.max(1, count),
@@ -159,6 +164,7 @@ export async function startServing(
         part: (index, topic, values) => parts?.take(index, topic, values),
         nameEvent: (name, event, text) => series.nameEvent(name, event, text),
         openTable: (request) => sharedData.stores.open(request),
+        meshNeeded: () => mesh.needed.resolve(),
         fatal,
       });
     },
@@ -168,11 +174,20 @@ export async function startServing(
     now,
     toThreads: (topic, values) => runtime.threads.post({ type: 'topic', topic, values }),
   });
+  mesh.toThreads = (credentials) => runtime.threads.post({ type: 'meshCredentials', credentials });
   runtime.states.add(() => poolStates(runtime.pools, now()));
   runtime.states.add(() => failing.states(now()));
   shareFigures(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
-  return { runtime, series, cache, parts, sharedData, clients: new ClientPlaces(maxClients, runtime.memory.clients) };
+  return {
+    runtime,
+    series,
+    cache,
+    parts,
+    mesh,
+    sharedData,
+    clients: new ClientPlaces(maxClients, runtime.memory.clients),
+  };
 }
 
 /** Where the kernel shares a port among sockets. Elsewhere one thread serves. */

@@ -4,18 +4,15 @@
 //   operator ═ view of the service ═▶ own units ─▶ runtime          alive probe ─▶ announcement ═▶ operator
 
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { operatorName } from '#proxy/contract/messages.ts';
-import { instanceTopic, serviceClaimHeader, sidecarListener, type SidecarSide } from '#proxy/contract/sidecar.ts';
-import { proxySelf, startProxy, type Proxy } from '#proxy/main.ts';
+import { instanceTopic, sidecarListener, type SidecarSide } from '#proxy/contract/sidecar.ts';
+import { startProxy, type Proxy } from '#proxy/main.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { logFaults } from '#proxy/process/faults.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { createLogger } from '#proxy/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
-import { streamSource } from '#proxy/sources/stream.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { byServiceHeader } from './service-header.ts';
@@ -33,15 +30,6 @@ export interface Sidecar extends Proxy {
 export async function startSidecar(settings: SidecarSettings, log: Log): Promise<Sidecar> {
   await using run = new AsyncDisposableStack();
   const service = { namespace: settings.namespace, name: settings.service };
-  const source = streamSource({
-    addresses: settings.operator,
-    serverName: operatorName,
-    readCa: async () => (settings.ca === '' ? readFile(settings.caFile, 'utf8') : settings.ca),
-    readToken: () => readFile(settings.tokenFile, 'utf8'),
-    headers: { [serviceClaimHeader]: `${service.namespace}/${service.name}` },
-    self: proxySelf(settings.name),
-    log,
-  });
   const sink = new SidecarSink(settings);
   const outgoing = sidecarListener(service, 'outgoing');
   const calls = new CallMetrics(service);
@@ -51,27 +39,28 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
       {
         log,
         hooks: { observer: calls, around: (listener, next) => (listener === outgoing ? byServiceHeader(next) : next) },
-        source: () => source,
+        sidecar: { member: service, stateDir: settings.stateDir },
         sink: (runtime) => sink.before(runtime),
         notReady: (runtime) => unserved(runtime, settings),
       },
     ),
   );
-  const { runtime } = proxy;
+  const { runtime, identity } = proxy;
   proxy.metrics.collect((format) => calls.render(format));
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
-  const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings);
+  const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings) ?? identity.notReady();
 
   const announcer =
     settings.inPod || settings.port === 0
       ? null
       : run.use(
           new Announcer(settings, {
-            port: () => (unserved(runtime, settings) === null ? portOf('incoming') : null),
+            port: () => ((unserved(runtime, settings) ?? identity.notReady()) === null ? portOf('incoming') : null),
             send: (report) => sink.fleet.report?.(instanceTopic, report) ?? false,
             log,
           }),
         );
+  void identity.certified.then(() => announcer?.tell());
   let told: string | null = null;
   sink.onChange(() => {
     announcer?.tell();

@@ -294,7 +294,7 @@ class Link implements Connection {
 }
 
 /** The operator's own token file may serve: several lines, with audiences and comments behind the tokens. */
-function firstToken(text: string): string {
+export function firstToken(text: string): string {
   for (const line of text.split('\n')) {
     const token = (line.split('#')[0] ?? '').trim().split(/\s+/)[0] ?? '';
     if (token !== '') return token;

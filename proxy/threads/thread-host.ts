@@ -7,6 +7,7 @@ import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection } from '#proxy/contract/messages.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
 
@@ -28,6 +29,7 @@ export interface DataPlane {
   states(): readonly UnitState[];
   /** The fleet's secret of session tickets. */
   tickets(secret: TicketSecret): void;
+  meshCredentials?(credentials: MeshCredentials): void;
   /** What other threads or proxies have reported. */
   topic?(topic: TopicName, values: FleetValues): void;
   cacheSegments?(segments: readonly Segment[]): void;
@@ -77,6 +79,9 @@ export function hostDataPlane(
         return;
       case 'tickets':
         plane.tickets(message.secret);
+        return;
+      case 'meshCredentials':
+        plane.meshCredentials?.(message.credentials);
         return;
       case 'topic':
         plane.topic?.(message.topic, message.values);

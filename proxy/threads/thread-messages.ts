@@ -16,6 +16,7 @@ import type { Segment } from '#proxy/cache/memory.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { LogFields, LogLevel } from '#proxy/process/log.ts';
 
@@ -85,6 +86,7 @@ export type ToThread =
   | { type: 'servers'; news: ServerNews }
   | { type: 'topic'; topic: TopicName; values: FleetValues }
   | { type: 'tickets'; secret: TicketSecret }
+  | { type: 'meshCredentials'; credentials: MeshCredentials }
   /** The cache has shrunk. */
   | { type: 'cacheSegments'; segments: readonly Segment[] }
   /** The answer to `openTable`: the memory, or why there is none. */
@@ -103,6 +105,8 @@ export type ToThread =
 
 export type FromThread =
   | { type: 'ready' }
+  /** An upstream needs the credentials of the mesh. */
+  | { type: 'meshNeeded' }
   | { type: 'prepared'; id: number; rejected: readonly Rejection[] }
   | { type: 'committed'; id: number }
   | { type: 'drained'; cut: Cut }

@@ -33,6 +33,7 @@ export interface ThreadGroupOptions {
   readonly ejected?: (upstream: string, ejection: Ejection) => void;
   readonly failures?: (failures: readonly ServerFailures[]) => void;
   readonly part?: (index: number, topic: TopicName, values: FleetValues) => void;
+  readonly meshNeeded?: () => void;
   /** Returns the memory of a filter's shared data, or why there is none. */
   readonly openTable?: (request: TableRequest) => SharedArrayBuffer | string;
   /** Too many threads ended: the process should end too. */
@@ -280,6 +281,9 @@ export class ThreadGroup implements AsyncDisposable {
         return;
       case 'failures':
         this.options.failures?.(message.failures);
+        return;
+      case 'meshNeeded':
+        this.options.meshNeeded?.();
         return;
       case 'part':
         this.options.part?.(thread.index, message.topic, message.values);

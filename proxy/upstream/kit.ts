@@ -8,6 +8,7 @@ import type { ConnectPolicy } from './connect-policy.ts';
 import { type Clock, DeadlineQueue } from './deadlines.ts';
 import { FailureTally } from './failure-tally.ts';
 import type { IdleConnections } from './idle.ts';
+import type { MeshClient } from './mesh-client.ts';
 import type { SharedCounters } from './policies.ts';
 import { idleTimeoutMs } from './pool.ts';
 import { SilentEndpoints } from './silent.ts';
@@ -17,6 +18,8 @@ export interface UpstreamKit extends Clock {
   /** [0, 1). */
   random(): number;
   readonly connectPolicy: ConnectPolicy;
+  /** Without it, upstreams of the mesh cannot connect. */
+  readonly mesh?: MeshClient | undefined;
   /** Limits the idle connections of all upstreams together. */
   readonly idle?: IdleConnections;
   /** Idle timeout of response bodies; 0 or absent disables it. */

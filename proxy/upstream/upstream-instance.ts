@@ -23,6 +23,8 @@ import { IdleBudget } from './idle.ts';
 import { createQueues, disposeQueues, queueOf, type UpstreamKit, type UpstreamQueues } from './kit.ts';
 import { EndpointPool, type Pool } from './pool.ts';
 import { Logins, logsIn } from './logins.ts';
+import { noMeshCertificate } from './mesh-client.ts';
+import { byKey, type KeyedPool, sameTls } from './pool-keys.ts';
 import { RelayedPool } from './relayed-pool.ts';
 import type { Addresses } from './resolver.ts';
 import type { RetryOwner } from './retry.ts';
@@ -60,6 +62,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** An array, because most upstreams have few pools. Ten thousand Maps would be larger than their contents. */
   private pools: readonly KeyedPool[] = [];
   private secureContext: SecureContext | null = null;
+  /** The generation of the mesh's credentials that the pools use. */
+  private meshGeneration = 0;
   /** Null until a name is resolved. */
   private resolved: Map<string, readonly string[]> | null = null;
   private endpoints: EndpointsContent | null = null;
@@ -95,7 +99,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.awaited = content.endpoints === null && content.outliers === undefined ? null : new AwaitedCalls();
     this.selector = needsSelector(content) ? new Selector(name, content, kit) : null;
     this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, kit.common);
-    const { ca, certificate, key } = content.tls;
+    const { ca, certificate, key, mesh } = content.tls;
+    if (mesh === true) kit.mesh?.need();
     if (ca !== '' || certificate !== '' || key !== '') this.secureContext = tlsContext(content.tls);
     this.balancer = createBalancer(content.balancer, [], { random: () => kit.random(), position: 0 });
     this.rebuild();
@@ -162,6 +167,14 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall {
     if (failed !== null && this.successor !== null) return this.successor.attempt(request, callbacks, failed);
+    if (this.content.tls.mesh === true) {
+      const { mesh } = this.kit;
+      if (mesh === undefined || mesh.credentials === null) {
+        callbacks.error(noMeshCertificate());
+        return noCall;
+      }
+      if (mesh.generation !== this.meshGeneration && !this.disposed) this.rebuild();
+    }
     const tied = (this.logins !== null && this.logins.size > 0) || logsIn(request.headers);
     let target = failed === null ? null : this.another(request, callbacks, failed);
     if (callbacks.server !== undefined) target = this.targets.find(({ id }) => id === callbacks.server) ?? null;
@@ -371,6 +384,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   /** Targets, and pools for exactly their addresses. */
   private rebuild(position = this.balancer.position): void {
+    this.meshGeneration = this.kit.mesh?.generation ?? 0;
     const former = byKey(this.pools);
     const used = new Map<string, KeyedPool>();
     const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
@@ -410,6 +424,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const parts = [server.scheme, protocol, address, server.port, server.scheme === 'https' ? servername : ''];
     const { outside = false } = server;
     if (outside) parts.push('outside');
+    if (this.content.tls.mesh === true) parts.push(this.meshGeneration);
     const key = parts.join(' ');
     let keyed = used.get(key) ?? former.get(key);
     if (keyed === undefined) {
@@ -443,19 +458,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   private tlsTarget(servername: string): TlsTarget {
-    this.secureContext ??= tlsContext(this.content.tls);
-    return new TlsTarget(this.secureContext, servername, this.content.tls.verify, this.content.tls.subjectAltNames);
+    const { tls } = this.content;
+    // Without credentials, attempt() lets no request reach the pools of the mesh.
+    const ofMesh = tls.mesh === true ? this.kit.mesh?.context : null;
+    const context = ofMesh ?? (this.secureContext ??= tlsContext(tls));
+    return new TlsTarget(context, servername, tls.verify, tls.subjectAltNames);
   }
-}
-
-interface KeyedPool {
-  /** Everything that distinguishes this pool's connections from another's. */
-  readonly key: string;
-  readonly pool: Pool;
-}
-
-function byKey(pools: readonly KeyedPool[]): Map<string, KeyedPool> {
-  return new Map(pools.map((keyed) => [keyed.key, keyed]));
 }
 
 /** Cleartext has no protocol negotiation before the first request. */
@@ -467,17 +475,6 @@ function pick(names: Addresses, servers: readonly Server[]): Map<string, readonl
   const picked = new Map<string, readonly string[]>();
   for (const { host } of servers) if (Object.hasOwn(names, host)) picked.set(host, names[host] ?? []);
   return picked;
-}
-
-function sameTls(a: UpstreamContent, b: UpstreamContent): boolean {
-  return (
-    a.tls.verify === b.tls.verify &&
-    a.tls.ca === b.tls.ca &&
-    a.tls.serverName === b.tls.serverName &&
-    a.tls.subjectAltNames?.join(' ') === b.tls.subjectAltNames?.join(' ') &&
-    a.tls.certificate === b.tls.certificate &&
-    a.tls.key === b.tls.key
-  );
 }
 
 const mostPicks = 16;

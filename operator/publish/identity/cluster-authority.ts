@@ -13,6 +13,7 @@ import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/prim
 import type { Log } from '#proxy/process/log.ts';
 import { authorityLifeMs, authorityName, derivedFrom, serverLifeMs, validity, type Authority } from './authority.ts';
 import { bundleOf, turned, type KeyRing } from './key-ring.ts';
+import { linksAfter, linksBelongTo } from './links.ts';
 
 export interface ClusterAuthorityOptions {
   readonly client: ApiClient;
@@ -25,6 +26,10 @@ export interface ClusterAuthorityOptions {
   /** Ends a start that waits for the API server. */
   readonly signal?: AbortSignal;
   readonly overlapMs?: number;
+  readonly retainMs?: number;
+  /** Of the Secret and the ConfigMap. Default: `<release>-ca`. */
+  readonly name?: string;
+  readonly commonName?: string;
 }
 
 const prefix = 'easegress.megaease.com/';
@@ -38,7 +43,9 @@ const tenMinutes = 600_000;
 /** Interval for checking whether a rotation step is due, and for retrying a failed write. */
 const lookMs = 5_000;
 
-export interface ClusterAuthority extends Authority, Disposable {}
+export interface ClusterAuthority extends Authority, Disposable {
+  keys(): { readonly ring: KeyRing; readonly links: string };
+}
 
 /** Resolves once a CA exists and its trust bundle is published. */
 export async function openClusterAuthority(options: ClusterAuthorityOptions): Promise<ClusterAuthority> {
@@ -59,6 +66,8 @@ class RingKeeper implements ClusterAuthority {
   private readonly announced: OwnObject;
   private readonly listeners = new Set<() => void>();
   private ring: KeyRing | null = null;
+  /** Those of the issuing CA (links.ts). */
+  private links = '';
   private turning = false;
   private again = false;
   private ended = false;
@@ -69,7 +78,7 @@ class RingKeeper implements ClusterAuthority {
   constructor(options: ClusterAuthorityOptions) {
     const { namespace, release, leadership } = options;
     this.options = options;
-    const name = `${release}-ca`;
+    const name = options.name ?? `${release}-ca`;
     this.path = `Secret ${namespace}/${name}`;
     this.secret = new OwnObject({ ...options, kind: 'Secret', name });
     this.announced = new OwnObject({ ...options, kind: 'ConfigMap', name });
@@ -90,18 +99,24 @@ class RingKeeper implements ClusterAuthority {
     await this.announced.until(() => this.announced.current != null, signal);
   }
 
-  issue(names: readonly string[]): KeyedCertificate {
-    const { ring } = this;
+  keys(): ReturnType<ClusterAuthority['keys']> {
+    const { ring, links } = this;
     if (ring === null) throw new Error(`${this.path} has not been read yet`);
+    return { ring, links };
+  }
+
+  issue(names: readonly string[]): KeyedCertificate {
+    const { ring, links } = this.keys();
     const { namespace, release } = this.options;
     const service = `${release}-operator`;
     const own = [operatorName, service, `${service}.${namespace}`, `${service}.${namespace}.svc`];
-    return issueServer(ring.issuing, authorityName, [...new Set([...own, ...names])], validity(serverLifeMs, this.now));
+    const all = [...new Set([...own, ...names])];
+    const { certificate, key } = issueServer(ring.issuing, authorityName, all, validity(serverLifeMs, this.now));
+    return { certificate: certificate + links, key };
   }
 
   derive(purpose: string): string {
-    if (this.ring === null) throw new Error(`${this.path} has not been read yet`);
-    return derivedFrom(this.ring.issuing, purpose);
+    return derivedFrom(this.keys().ring.issuing, purpose);
   }
 
   onChange(listener: () => void): () => void {
@@ -123,6 +138,8 @@ class RingKeeper implements ClusterAuthority {
     if (ring === null) return;
     const before = this.ring;
     this.ring = ring;
+    const links = this.secret.text('links.crt');
+    this.links = linksBelongTo(links, ring.issuing) ? links : '';
     const changed = before?.issuing.certificate !== ring.issuing.certificate || bundleOf(before) !== bundleOf(ring);
     if (changed) for (const listener of this.listeners) listener();
   }
@@ -143,7 +160,8 @@ class RingKeeper implements ClusterAuthority {
     } finally {
       this.turning = false;
       this.cancelLook();
-      if (!this.ended) this.cancelLook = this.options.clock.timer(lookMs, () => void this.turn());
+      const { clock, overlapMs = tenMinutes } = this.options;
+      if (!this.ended) this.cancelLook = clock.timer(Math.min(lookMs, overlapMs), () => void this.turn());
     }
   }
 
@@ -158,7 +176,8 @@ class RingKeeper implements ClusterAuthority {
         log.error({}, `${this.path} contains no readable certificate authority; creating a new one`);
       }
       const due = turned(known, this.facts());
-      if (due !== known && (await secret.write(contentOf(due)))) log.info({}, `${this.path}: ${stateOf(due)}`);
+      const links = this.ring === null ? '' : linksAfter(this.ring.issuing, due.issuing, this.links);
+      if (due !== known && (await secret.write(contentOf(due, links)))) log.info({}, `${this.path}: ${stateOf(due)}`);
     }
     const bundle = this.certificate;
     if (bundle === '' || announced.text('ca.crt') === bundle) return;
@@ -179,7 +198,8 @@ class RingKeeper implements ClusterAuthority {
       asked: this.secret.annotation(marks.rotate) !== '',
       remembered: this.ring?.issuing ?? null,
       overlapMs: this.options.overlapMs ?? tenMinutes,
-      create: () => createAuthority(authorityName, validity(authorityLifeMs, now)),
+      retainMs: this.options.retainMs,
+      create: () => createAuthority(this.options.commonName ?? authorityName, validity(authorityLifeMs, now)),
     };
   }
 
@@ -190,7 +210,7 @@ class RingKeeper implements ClusterAuthority {
   }
 }
 
-function contentOf({ issuing, next, nextFrom, former, formerUntil }: KeyRing): OwnContent {
+function contentOf({ issuing, next, nextFrom, former, formerUntil }: KeyRing, links: string): OwnContent {
   const date = (ms: number): string => new Date(ms).toISOString();
   return {
     annotations: {
@@ -202,6 +222,7 @@ function contentOf({ issuing, next, nextFrom, former, formerUntil }: KeyRing): O
       'ca.key': issuing.key,
       ...(next === null ? {} : { 'next.crt': next.certificate, 'next.key': next.key }),
       ...(former === '' ? {} : { 'former.crt': former }),
+      ...(links === '' ? {} : { 'links.crt': links }),
     },
   };
 }

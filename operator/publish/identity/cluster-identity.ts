@@ -4,6 +4,7 @@
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import { runnerAudience, runnerService } from '#proxy/contract/function-unit.ts';
+import { sidecarTokenAudience } from '#proxy/contract/mesh-identity.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -41,6 +42,8 @@ export interface ClusterIdentity extends Disposable {
   readonly authority: ClusterAuthority;
   /** Verifies proxies and runners. */
   readonly push: ServiceAccountVerifier;
+  /** Verifies the tokens of sidecars, of any ServiceAccount. */
+  readonly sidecars: ServiceAccountVerifier;
   /** Verifies the other replicas. */
   readonly peers: ServiceAccountVerifier;
   /** Calls back with the fleet's secret of session tickets, and with each that follows it. */
@@ -53,7 +56,7 @@ export async function openClusterIdentity(options: ClusterIdentityOptions): Prom
   const now = (): number => client.serverClock.now();
   const signed = signedTokens(client, now, clock);
   const check = namespaced ? signed.check : tokenReview(client);
-  const verifierOf = (audience: string, accounts: readonly AllowedAccount[]): ServiceAccountVerifier =>
+  const verifierOf = (audience: string, accounts: readonly AllowedAccount[] | 'any'): ServiceAccountVerifier =>
     serviceAccountVerifier({
       audience,
       accounts,
@@ -85,6 +88,7 @@ export async function openClusterIdentity(options: ClusterIdentityOptions): Prom
       })),
       ...proxies.map(({ fleet, ...account }) => ({ ...account, audiences: [fleet] })),
     ]),
+    sidecars: verifierOf(sidecarTokenAudience, 'any'),
     peers: verifierOf(peerAudience, [replicaAccount(options)]),
     shareTickets: (share) => startTicketSource({ ...options, wallClock: now, share }),
     [Symbol.dispose]() {

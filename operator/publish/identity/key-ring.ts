@@ -30,6 +30,8 @@ export interface RingFacts {
   readonly remembered: KeyedCertificate | null;
   /** Milliseconds for which two are trusted side by side. */
   readonly overlapMs: number;
+  /** Milliseconds for which the former one stays trusted. Default: `overlapMs`. */
+  readonly retainMs?: number | undefined;
   readonly create: () => KeyedCertificate;
 }
 
@@ -43,13 +45,13 @@ export function bundleOf({ issuing, next, former }: KeyRing): string {
 
 /** The ring as it should be now: the same one when nothing is due. Null = there is none that can be used. */
 export function turned(ring: KeyRing | null, facts: RingFacts): KeyRing {
-  const { now, announced, asked, overlapMs, create } = facts;
+  const { now, announced, asked, overlapMs, retainMs = overlapMs, create } = facts;
   if (ring === null || endOf(ring.issuing) <= now) return created(facts);
   const { issuing, next, nextFrom, former, formerUntil } = ring;
   if (next !== null) {
     if (nextFrom === null) return announced === bundleOf(ring) ? { ...ring, nextFrom: now + overlapMs } : ring;
     if (now < nextFrom) return ring;
-    return { issuing: next, next: null, nextFrom: null, former: issuing.certificate, formerUntil: now + overlapMs };
+    return { issuing: next, next: null, nextFrom: null, former: issuing.certificate, formerUntil: now + retainMs };
   }
   if (former !== '') return now < formerUntil ? ring : { ...ring, former: '', formerUntil: 0 };
   const near = endOf(issuing) - renewBeforeMs <= now;

@@ -25,7 +25,8 @@ export interface AllowedAccount {
 export interface ServiceAccountOptions {
   /** The audience that the token must have. */
   readonly audience: string;
-  readonly accounts: readonly AllowedAccount[];
+  /** With `any`, identities have no audiences, and the caller decides by their ServiceAccount. */
+  readonly accounts: readonly AllowedAccount[] | 'any';
   readonly check: TokenCheck;
   /** Used when `check` cannot decide and no result is cached. */
   readonly fallback?: TokenCheck;
@@ -119,6 +120,7 @@ class Verifier implements ServiceAccountVerifier {
       audiences: account.audiences,
       validForMs: Math.min(left, longestMs),
       pod: { namespace: owner.namespace, name: owner.pod, uid: owner.podUid },
+      ...(this.options.accounts === 'any' ? { serviceAccount: owner.serviceAccount } : {}),
     };
   }
 
@@ -128,7 +130,9 @@ class Verifier implements ServiceAccountVerifier {
   }
 
   private accountOf({ namespace, serviceAccount }: Pick<TokenOwner, 'namespace' | 'serviceAccount'>) {
-    return this.options.accounts.find((one) => one.namespace === namespace && one.name === serviceAccount);
+    const { accounts } = this.options;
+    if (accounts === 'any') return { audiences: [] };
+    return accounts.find((one) => one.namespace === namespace && one.name === serviceAccount);
   }
 
   private async ownerOf(

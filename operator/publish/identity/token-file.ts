@@ -3,6 +3,7 @@
 //
 //   8f2c…e1                 sees the listeners of audience default
 //   77ab…09 edge,internal   sees those two
+//   c410…5d mesh/shop/cart  is for sidecars of that service
 //
 // The file is created when it is absent and read again when it changes, so that a token can be withdrawn.
 
@@ -20,23 +21,23 @@ interface Entry {
 const shortestToken = 16;
 
 /** Creates the file with one random token when there is none; rejects when others can read it or it holds no token. */
-export async function tokenFileVerifier(path: string): Promise<IdentityVerifier> {
+export async function tokenFileVerifier(path: string, usual = 'default'): Promise<IdentityVerifier> {
   if ((await readPrivateFile(path)) === null) {
     await createPrivateFile(path, `${randomBytes(32).toString('hex')}\n`);
   }
-  let known = await load(path);
+  let known = await load(path, usual);
   return {
     async verify(token) {
-      if ((await stamp(path)) !== known.stamp) known = await load(path);
+      if ((await stamp(path)) !== known.stamp) known = await load(path, usual);
       return find(known.entries, token);
     },
   };
 }
 
-async function load(path: string): Promise<{ entries: readonly Entry[]; stamp: string }> {
+async function load(path: string, usual: string): Promise<{ entries: readonly Entry[]; stamp: string }> {
   const seen = await stamp(path);
   const text = (await readPrivateFile(path)) ?? '';
-  const entries = lines(text).map(([token, audiences], index): Entry => {
+  const entries = lines(text, usual).map(([token, audiences], index): Entry => {
     if (token.length < shortestToken) {
       throw new Error(`${path}: token ${index + 1} is shorter than ${shortestToken} characters`);
     }
@@ -54,9 +55,9 @@ function find(entries: readonly Entry[], token: string): VerifiedIdentity | null
   return found;
 }
 
-function lines(text: string): [token: string, audiences: string[]][] {
+function lines(text: string, usual: string): [token: string, audiences: string[]][] {
   return text.split('\n').flatMap((line): [string, string[]][] => {
-    const [token = '', audiences = 'default'] = (line.split('#')[0] ?? '').trim().split(/\s+/);
+    const [token = '', audiences = usual] = (line.split('#')[0] ?? '').trim().split(/\s+/);
     return token === '' ? [] : [[token, audiences.split(',').filter((audience) => audience !== '')]];
   });
 }

@@ -8,6 +8,7 @@ import {
   generateKeyPairSync,
   randomBytes,
   sign,
+  X509Certificate,
   type KeyObject,
 } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -27,18 +28,55 @@ export interface Validity {
 /** A self-signed authority that may sign leaves only. */
 export function createAuthority(commonName: string, validity: Validity): KeyedCertificate {
   const { privateKey, publicKey } = newKeys();
-  return seal(privateKey, privateKey, {
+  const extensions = authorityExtensions(publicKey);
+  return keyed(
+    privateKey,
+    seal(privateKey, { issuer: commonName, subject: commonName, validity, publicKey, extensions }),
+  );
+}
+
+/**
+ * The key of `next`, certified by `previous` (RFC 4210 4.4.1). Both have the same name, so the link is self-issued and does
+ * not count against the path length (RFC 5280 4.2.1.9).
+ */
+export function linkAuthorities(previous: KeyedCertificate, next: KeyedCertificate): string {
+  const { subject, validFromDate: from, validToDate: to } = new X509Certificate(next.certificate);
+  const commonName = subject.replace(/^CN=/, '');
+  const publicKey = publicKeyOf(next);
+  return seal(createPrivateKey(previous.key), {
     issuer: commonName,
     subject: commonName,
-    validity,
+    validity: { from, to },
     publicKey,
-    extensions: [
-      extension(oid.basicConstraints, true, sequence(boolean(true), integer(Buffer.from([0])))),
-      // keyCertSign and cRLSign (RFC 5280 4.2.1.3).
-      extension(oid.keyUsage, true, Buffer.from([0x03, 0x02, 0x01, 0x06])),
-      extension(oid.subjectKeyId, false, octets(keyId(publicKey))),
-    ],
+    extensions: [...authorityExtensions(publicKey), issuerExtension(previous)],
   });
+}
+
+function authorityExtensions(publicKey: Buffer): Buffer[] {
+  return [
+    extension(oid.basicConstraints, true, sequence(boolean(true), integer(Buffer.from([0])))),
+    // keyCertSign and cRLSign (RFC 5280 4.2.1.3).
+    extension(oid.keyUsage, true, Buffer.from([0x03, 0x02, 0x01, 0x06])),
+    extension(oid.subjectKeyId, false, octets(keyId(publicKey))),
+  ];
+}
+
+function issuerExtension(authority: KeyedCertificate): Buffer {
+  return extension(oid.authorityKeyId, false, sequence(tlv(0x80, keyId(publicKeyOf(authority)))));
+}
+
+function publicKeyOf({ key }: KeyedCertificate): Buffer {
+  return createPublicKey(key).export({ type: 'spki', format: 'der' });
+}
+
+/** An X.509-SVID for somebody else's key. It names only the SPIFFE ID, and is valid for servers and clients. */
+export function issueWorkload(
+  authority: KeyedCertificate,
+  authorityName: string,
+  { id, publicKey, validity }: { readonly id: string; readonly publicKey: KeyObject; readonly validity: Validity },
+): string {
+  const leaf = { subject: 'workload', validity, usages: [oid.serverAuth, oid.clientAuth], names: [id] };
+  return certify(authority, authorityName, { ...leaf, publicKey: publicKey.export({ type: 'spki', format: 'der' }) });
 }
 
 /** A certificate for servers of these names and addresses. */
@@ -49,7 +87,7 @@ export function issueServer(
   validity: Validity,
 ): KeyedCertificate {
   const subject = names[0] ?? '';
-  return issue(authority, authorityName, { subject, validity, usage: oid.serverAuth, names });
+  return issue(authority, authorityName, { subject, validity, usages: [oid.serverAuth], names });
 }
 
 /** Issues a certificate for client authentication. */
@@ -59,7 +97,7 @@ export function issueClient(
   subject: string,
   validity: Validity,
 ): KeyedCertificate {
-  return issue(authority, authorityName, { subject, validity, usage: oid.clientAuth, names: [] });
+  return issue(authority, authorityName, { subject, validity, usages: [oid.clientAuth], names: [] });
 }
 
 const defaultHost = 'default.easegress.invalid';
@@ -75,17 +113,19 @@ export function selfMadeCertificate(now: number): KeyedCertificate {
 interface Leaf {
   readonly subject: string;
   readonly validity: Validity;
-  readonly usage: string;
+  readonly usages: readonly string[];
   /** Host names and addresses. */
   readonly names: readonly string[];
 }
 
 function issue(authority: KeyedCertificate, authorityName: string, leaf: Leaf): KeyedCertificate {
-  const { subject, validity, usage, names } = leaf;
-  const issuerKey = createPrivateKey(authority.key);
-  const issuerPublic = createPublicKey(authority.key).export({ type: 'spki', format: 'der' });
   const { privateKey, publicKey } = newKeys();
-  return seal(privateKey, issuerKey, {
+  return keyed(privateKey, certify(authority, authorityName, { ...leaf, publicKey }));
+}
+
+function certify(authority: KeyedCertificate, authorityName: string, leaf: Leaf & Pick<Draft, 'publicKey'>): string {
+  const { subject, validity, usages, names, publicKey } = leaf;
+  return seal(createPrivateKey(authority.key), {
     issuer: authorityName,
     subject,
     validity,
@@ -94,8 +134,8 @@ function issue(authority: KeyedCertificate, authorityName: string, leaf: Leaf): 
       extension(oid.basicConstraints, true, sequence()),
       // digitalSignature.
       extension(oid.keyUsage, true, Buffer.from([0x03, 0x02, 0x07, 0x80])),
-      extension(oid.extendedKeyUsage, false, sequence(objectId(usage))),
-      extension(oid.authorityKeyId, false, sequence(tlv(0x80, keyId(issuerPublic)))),
+      extension(oid.extendedKeyUsage, false, sequence(...usages.map(objectId))),
+      issuerExtension(authority),
       ...(names.length === 0 ? [] : [extension(oid.subjectAltName, false, sequence(...names.map(generalName)))]),
     ],
   });
@@ -110,7 +150,7 @@ interface Draft {
   readonly extensions: readonly Buffer[];
 }
 
-function seal(key: KeyObject, issuerKey: KeyObject, draft: Draft): KeyedCertificate {
+function seal(issuerKey: KeyObject, draft: Draft): string {
   const algorithm = sequence(objectId(oid.ecdsaWithSha256));
   const toBeSigned = sequence(
     tlv(0xa0, integer(Buffer.from([2]))),
@@ -125,10 +165,11 @@ function seal(key: KeyObject, issuerKey: KeyObject, draft: Draft): KeyedCertific
   );
   const signature = sign('sha256', toBeSigned, issuerKey);
   const der = sequence(toBeSigned, algorithm, tlv(0x03, Buffer.concat([Buffer.from([0]), signature])));
-  return {
-    certificate: pem('CERTIFICATE', der),
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
-  };
+  return pem('CERTIFICATE', der);
+}
+
+function keyed(key: KeyObject, certificate: string): KeyedCertificate {
+  return { certificate, key: key.export({ type: 'pkcs8', format: 'pem' }).toString() };
 }
 
 function newKeys(): { privateKey: KeyObject; publicKey: Buffer } {

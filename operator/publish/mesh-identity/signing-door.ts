@@ -1,0 +1,116 @@
+// Signs certificates of the mesh on the push port. Every replica does, so signing does not depend on the leader. A request
+// only contributes its public key: the name comes from the verified token, and the lifetime from the settings.
+
+import { createPublicKey, type KeyObject } from 'node:crypto';
+import { MessageDecoder } from '#proxy/contract/framing.ts';
+import { signingRequest, type SigningResponse } from '#proxy/contract/mesh-identity.ts';
+import { issueWorkload } from '#proxy/primitives/crypto/certificate.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { StreamDoor } from '../door.ts';
+import type { IdentityVerifier } from '../verifier.ts';
+import { meshRootName, type MeshRoot } from './mesh-root.ts';
+
+export interface SigningOptions {
+  readonly verifier: IdentityVerifier;
+  readonly root: MeshRoot;
+  /** PEM: the operator's current CAs. */
+  readonly operatorCa: () => string;
+  readonly lifetimeMs: number;
+  /** Milliseconds since 1970. */
+  readonly now: () => number;
+  readonly log: Log;
+}
+
+export interface SigningDoor extends StreamDoor {
+  readonly counts: Readonly<Record<SigningResponse['type'], number>>;
+}
+
+const timeoutMs = 4_000;
+const mostStreams = 1024;
+/** Of one Pod, so that a tenant cannot take all. */
+const mostPerPod = 4;
+/** Certificates are backdated by a twentieth of their life, and at most by this, for nodes whose clock is behind. */
+const longestBackdateMs = 3_600_000;
+
+export function signingDoor(options: SigningOptions): SigningDoor {
+  const counts = { signed: 0, refused: 0 };
+  /** The Pod of each open stream. */
+  const open = new Map<object, string | undefined>();
+  return {
+    counts,
+    verifier: options.verifier,
+    paced: true,
+    open({ meshId, pod }, outlet) {
+      if (open.size >= mostStreams) return null;
+      if (pod !== undefined && [...open.values()].filter((uid) => uid === pod.uid).length >= mostPerPod) return null;
+      open.set(outlet, pod?.uid);
+      const decoder = new MessageDecoder(signingRequest, 4096);
+      let asked = false;
+      const closed = (): boolean => {
+        clearTimeout(late);
+        return open.delete(outlet);
+      };
+      const respond = (response: SigningResponse): void => {
+        if (!closed()) return;
+        counts[response.type]++;
+        outlet.send(response);
+        outlet.close();
+      };
+      const late = setTimeout(
+        () => respond(refused(asked ? unavailable : 'the request has not arrived in time')),
+        timeoutMs,
+      );
+      return {
+        get over() {
+          return asked || !open.has(outlet);
+        },
+        take(chunk) {
+          const [request] = decoder.push(chunk);
+          if (request === undefined) return;
+          asked = true;
+          void sign(meshId, request.publicKey, options).then(respond);
+        },
+        writable() {},
+        closed,
+        end: (reason) => respond(refused(reason)),
+      };
+    },
+  };
+}
+
+const unavailable = 'the root of the mesh is not available; see the log of the operator';
+
+/** Never rejects. */
+async function sign(id: string | undefined, pem: string, options: SigningOptions): Promise<SigningResponse> {
+  const { root, lifetimeMs, log } = options;
+  if (id === undefined)
+    return refused('no ServiceMesh lists this service; add it to `services` of one in its namespace');
+  const publicKey = readPublicKey(pem);
+  if (publicKey === null) return refused('`publicKey` is not an ECDSA P-256 public key in PEM format');
+  try {
+    const { issuing, chain, roots } = await root.signer();
+    const now = options.now();
+    // Certificates state whole seconds.
+    const end = Math.ceil((now + lifetimeMs) / 1000) * 1000;
+    const validity = { from: new Date(now - Math.min(longestBackdateMs, lifetimeMs / 20)), to: new Date(end) };
+    const certificate = issueWorkload(issuing, meshRootName, { id, publicKey, validity }) + chain;
+    return { type: 'signed', certificate, roots, operatorCa: options.operatorCa(), validForMs: lifetimeMs };
+  } catch (error) {
+    log.error({ err: error }, 'cannot sign a mesh certificate');
+    return refused(unavailable);
+  }
+}
+
+function readPublicKey(pem: string): KeyObject | null {
+  if (!pem.startsWith('-----BEGIN PUBLIC KEY-----')) return null;
+  try {
+    const key = createPublicKey(pem);
+    return key.asymmetricKeyDetails?.namedCurve === 'prime256v1' ? key : null;
+  } catch {
+    return null;
+  }
+}
+
+function refused(reason: string): SigningResponse {
+  return { type: 'refused', reason };
+}

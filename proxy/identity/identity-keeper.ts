@@ -1,0 +1,176 @@
+// Gets the mesh certificate of this process and renews it. Each certificate has a new key, which never leaves the process
+// and its state folder. While no operator answers, the current certificate stays in use.
+//
+//   load ─▶ start ─▶ new key ─▶ request ─▶ use, save ─▶ wait for about two thirds of its life ─▶ new key …
+//                                  └─ fails ─▶ back-off, next operator
+
+import { generateKeyPairSync } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
+import { serviceClaimHeader, type MeshServiceName } from '#proxy/contract/sidecar.ts';
+import { sha256 } from '#proxy/primitives/crypto/digest.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { Metrics } from '#proxy/process/metrics.ts';
+import { lookUp, OperatorAddresses } from '#proxy/sources/operator-addresses.ts';
+import { backOff, firstToken } from '#proxy/sources/stream.ts';
+import { requestCertificate } from './signing-client.ts';
+import { isUsable, loadIdentity, saveIdentity, type StoredIdentity } from './stored-identity.ts';
+
+export interface KeeperOptions {
+  readonly operator: readonly string[];
+  readonly tokenFile: string;
+  readonly caFile: string;
+  /** PEM, instead of `caFile`. */
+  readonly ca: string;
+  /** Null for a proxy of the gateway. */
+  readonly member: MeshServiceName | null;
+  readonly stateDir: string;
+  readonly log: Log;
+  readonly use: (credentials: MeshCredentials) => void;
+}
+
+const retryTimes = { firstWait: 100, longestWait: 30_000 };
+/** Without a certificate, requests fail. */
+const urgentTimes = { firstWait: 100, longestWait: 2_000 };
+/** Timers stand still while a machine sleeps, so the wall clock is checked at this interval. */
+const longestSleepMs = 60_000;
+/** How long a proxy of the gateway delays its readiness. Its other routes do not depend on the mesh. */
+const gatewayPatienceMs = 5_000;
+
+export class IdentityKeeper implements AsyncDisposable {
+  private readonly options: KeeperOptions;
+  private readonly owner: string;
+  private readonly stopped = new AbortController();
+  private readonly first = Promise.withResolvers<void>();
+  /** Resolves when there is a certificate. */
+  readonly certified = this.first.promise;
+  private readonly counts = { signed: 0, failed: 0 };
+  private identity: StoredIdentity | null = null;
+  private running: Promise<void> | null = null;
+  private delaysReadiness = false;
+  private lastError = '';
+
+  constructor(options: KeeperOptions) {
+    this.options = options;
+    this.owner = sha256(JSON.stringify([options.member, options.ca])).toString('hex');
+  }
+
+  /** For the push stream, too. The operator's current CAs replace one that was given as text, which cannot change. */
+  readonly readCa = async (): Promise<string> => {
+    const { ca, caFile } = this.options;
+    return ca === '' ? readFile(caFile, 'utf8') : (this.identity?.operatorCa ?? ca);
+  };
+
+  /** For the push stream, too. */
+  get headers(): Readonly<Record<string, string>> {
+    const { member } = this.options;
+    return member === null ? {} : { [serviceClaimHeader]: `${member.namespace}/${member.name}` };
+  }
+
+  /** Uses the stored certificate, if there is one. */
+  async load(): Promise<void> {
+    this.identity = await loadIdentity(this.options.stateDir, this.owner);
+    if (this.identity !== null && this.isValid) this.use(this.identity);
+  }
+
+  /** `serving`: the process may be ready already, and must then stay so. */
+  start(serving = false): void {
+    if (this.running !== null || this.stopped.signal.aborted) return;
+    this.delaysReadiness = !serving && !this.isValid;
+    if (this.options.member === null) setTimeout(() => (this.delaysReadiness = false), gatewayPatienceMs).unref();
+    this.running = this.run();
+  }
+
+  notReady(): string | null {
+    if (!this.delaysReadiness) return null;
+    return `waiting for a certificate of the mesh${this.lastError === '' ? '' : `: ${this.lastError}`}`;
+  }
+
+  register(metrics: Metrics): void {
+    metrics.gauge(
+      {
+        name: 'easegress_proxy_mesh_certificate_expiry_timestamp_seconds',
+        help: 'When the mesh certificate of this proxy expires.',
+      },
+      () => (this.identity === null ? [] : [[{}, Math.floor(this.identity.expiresAt / 1000)]]),
+    );
+    metrics.counter(
+      { name: 'easegress_proxy_mesh_certificate_requests_total', help: 'Requests for a mesh certificate, by outcome.' },
+      () => (this.running === null ? [] : Object.entries(this.counts).map(([outcome, count]) => [{ outcome }, count])),
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.stopped.abort();
+    await this.running;
+  }
+
+  private get isValid(): boolean {
+    return (this.identity?.expiresAt ?? 0) > Date.now();
+  }
+
+  private async run(): Promise<void> {
+    const { signal } = this.stopped;
+    const { operator: addresses, log } = this.options;
+    const operators = new OperatorAddresses({ addresses, log, random: Math.random, resolve: lookUp });
+    let failures = 0;
+    while (!signal.aborted) {
+      let waitMs = (this.identity?.renewAt ?? 0) - Date.now();
+      if (waitMs <= 0) {
+        failures = (await this.renew(await operators.next())) ? 0 : failures + 1;
+        waitMs = backOff(failures, this.isValid ? retryTimes : urgentTimes, Math.random);
+      }
+      // It only rejects when the keeper stops.
+      await delay(Math.min(waitMs, longestSleepMs), undefined, { signal, ref: false }).catch(() => {});
+    }
+  }
+
+  private async renew(address: string): Promise<boolean> {
+    const { log, stateDir } = this.options;
+    let identity: StoredIdentity;
+    try {
+      identity = await this.request(address);
+    } catch (error) {
+      if (this.stopped.signal.aborted) return false;
+      this.counts.failed++;
+      const reason = error instanceof Error ? error.message : String(error);
+      if (reason !== this.lastError) log.warn({ operator: address, reason }, 'cannot get a mesh certificate; retrying');
+      this.lastError = reason;
+      return false;
+    }
+    this.counts.signed++;
+    this.lastError = '';
+    this.identity = identity;
+    this.use(identity);
+    log.info({ expires: new Date(identity.expiresAt).toISOString() }, 'received a mesh certificate');
+    await saveIdentity(stateDir, identity).catch((error: unknown) => {
+      log.warn({ err: error }, 'cannot save the mesh certificate; a restart will need an operator');
+    });
+    return true;
+  }
+
+  private async request(address: string): Promise<StoredIdentity> {
+    const { publicKey, privateKey: key } = generateKeyPairSync('ec', {
+      namedCurve: 'P-256',
+      publicKeyEncoding: { type: 'spki', format: 'pem' },
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    });
+    const [ca, token] = [await this.readCa(), firstToken(await readFile(this.options.tokenFile, 'utf8'))];
+    const { headers, stopped } = this;
+    const signed = await requestCertificate({ address, ca, token, headers, publicKey, signal: stopped.signal });
+    const { certificate, roots, operatorCa, validForMs } = signed;
+    const now = Date.now();
+    // The jitter keeps Pods that started together from renewing together.
+    const renewAt = now + validForMs * (0.62 + 0.1 * Math.random());
+    const identity = { owner: this.owner, certificate, key, roots, operatorCa, renewAt, expiresAt: now + validForMs };
+    if (!isUsable(identity)) throw new Error('the operator has sent a certificate that cannot be used');
+    return identity;
+  }
+
+  private use({ certificate, key, roots }: StoredIdentity): void {
+    this.options.use({ certificate, key, roots });
+    this.delaysReadiness = false;
+    this.first.resolve();
+  }
+}

@@ -1,0 +1,17 @@
+// Hands the credentials of the mesh to the data threads, and to the health checks of the main thread.
+
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
+import { MeshClient } from '#proxy/upstream/mesh-client.ts';
+
+export class MeshHolder {
+  /** For the main thread. */
+  readonly client = new MeshClient();
+  /** Resolves when a unit needs the credentials. */
+  readonly needed = Promise.withResolvers<void>();
+  toThreads: (credentials: MeshCredentials) => void = () => {};
+
+  take(credentials: MeshCredentials): void {
+    this.client.take(credentials);
+    this.toThreads(credentials);
+  }
+}
