@@ -45,6 +45,7 @@ import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
+import { sidecarRows } from './sidecar-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
 import { gatewayRows } from './gateway-limits.ts';
 import { tracingRows } from './tracing-limits.ts';
@@ -75,6 +76,9 @@ ${table(head, processes())}
 ## Functions and WebAssembly
 
 ${table(head, [...functionRows(size), ...wasmRows(size)])}
+## Sidecars
+
+${table(head, sidecarRows(count))}
 ## Console
 
 ${table(head, consoleRows(size))}

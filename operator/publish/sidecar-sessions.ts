@@ -13,7 +13,7 @@ import type { Session } from './session.ts';
 import type { View } from './view.ts';
 
 /** Shares of all sessions that an operator accepts. */
-const shares = { all: 0.9, namespace: 0.5 };
+export const sidecarShares = { all: 0.9, namespace: 0.5 };
 const batchMs = 50;
 
 interface SidecarKit {
@@ -42,7 +42,7 @@ export class SidecarSessions {
   enter(audiences: readonly string[]): boolean {
     const { maxSessions } = this.kit;
     const own = this.perNamespace.get(namespaceOf(audiences)) ?? 0;
-    if (this.count >= maxSessions * shares.all || own >= maxSessions * shares.namespace) {
+    if (this.count >= maxSessions * sidecarShares.all || own >= maxSessions * sidecarShares.namespace) {
       this.refused++;
       return false;
     }

@@ -12,7 +12,7 @@ const durationMetric = {
   name: 'easegress_mesh_request_duration_seconds',
   help: 'Duration of calls between services of the mesh.',
 };
-const mostPeers = 2_000;
+export const mostPeers = 2_000;
 const unknown = { namespace: '', name: 'unknown' };
 const other = { namespace: '', name: 'other' };
 const bounds = [...durationBuckets.map(String), '+Inf'];

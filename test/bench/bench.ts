@@ -18,6 +18,7 @@ import { measureFunctions } from './functions.ts';
 import { idleKinds, idleMemory, type IdleMemory } from './idle-memory.ts';
 import { measureKafka } from './kafka.ts';
 import { measureLookups } from './lookup.ts';
+import { measureManySidecars } from './many-sidecars.ts';
 import { measureMemory } from './memory.ts';
 import { measureObserver } from './observer.ts';
 import { startOrigin, type Origin } from './origin.ts';
@@ -25,6 +26,7 @@ import type { Peer } from './peers/peer.ts';
 import { measureRest } from './rest.ts';
 import { rows, type Row } from './rows.ts';
 import { measureScrape } from './scrape.ts';
+import { measureSidecars } from './sidecars.ts';
 import { renderSections, verdictLines } from './table.ts';
 import { versionsOf } from './versions.ts';
 import { measureTracing } from './tracing.ts';
@@ -49,6 +51,8 @@ const seconds = Number(values.seconds ?? (short ? 1 : 3));
 const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string; passed: boolean }>>> = {
   functions: (dir) => measureFunctions(dir, rounds, seconds),
   observer: (dir) => measureObserver(dir, short ? looseFactor : 1),
+  sidecars: (dir) => measureSidecars(dir, { rounds, seconds, factor: short ? looseFactor : 1 }),
+  'many-sidecars': (dir) => measureManySidecars(dir, short ? looseFactor : 1),
   tracing: () => measureTracing(short ? looseFactor : 1),
   // The browser's library is large, so only this row loads it.
   console: async () => (await import('./console.ts')).measureConsole(short ? looseFactor : 1),

@@ -76,6 +76,7 @@ export class Mesh implements AsyncDisposable {
   readonly stateDir: string;
   /** Warnings and errors of all processes, and changes of conditions. */
   readonly lines: string[] = [];
+  onLine: (line: string) => void = () => {};
   private readonly operatorFlags: readonly string[];
   private readonly instances = new Set<MeshInstance>();
   private running: Operator | null = null;
@@ -103,7 +104,7 @@ export class Mesh implements AsyncDisposable {
     const folders = ['--files', join(this.dir, 'manifests'), '--state-dir', this.stateDir];
     const ports = ['--listen', `127.0.0.1:${this.pushPort}`, '--admin', '127.0.0.1:0'];
     const settings = readOperatorSettings([...folders, ...ports, ...this.operatorFlags], {});
-    const print = (line: string): void => void this.lines.push(line);
+    const print = (line: string): void => this.note(line);
     this.running = await startOperator(settings, { log: this.logOf('operator'), print });
     this.pushPort = this.running.push.port;
   }
@@ -209,9 +210,14 @@ export class Mesh implements AsyncDisposable {
     });
   }
 
+  private note(line: string): void {
+    this.lines.push(line);
+    this.onLine(line);
+  }
+
   private logOf(who: string): Log {
     return logTo((level, fields, message) => {
-      if (level === 'warn' || level === 'error') this.lines.push(`${who}: ${message} ${JSON.stringify(fields)}`);
+      if (level === 'warn' || level === 'error') this.note(`${who}: ${message} ${JSON.stringify(fields)}`);
     });
   }
 }

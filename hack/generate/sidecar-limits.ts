@@ -1,0 +1,23 @@
+// The rows of sidecars on the page of limits.
+
+import { sidecarShares } from '#operator/publish/sidecar-sessions.ts';
+import { instanceBounds } from '#operator/sidecars/instances.ts';
+import { mostPeers } from '#proxy/sidecar/call-metrics.ts';
+
+export function sidecarRows(count: (value: number) => string): (readonly [string, string, string, string])[] {
+  return [
+    [
+      'share of the sessions of an operator: all sidecars; those of one namespace',
+      `${sidecarShares.all * 100} %; ${sidecarShares.namespace * 100} %`,
+      'none',
+      'the sidecar tries other replicas (`easegress_operator_push_failures_total`)',
+    ],
+    [
+      'instances outside Kubernetes: of a service; of all',
+      `${count(instanceBounds.perService)}; ${count(instanceBounds.all)}`,
+      'none',
+      'new ones get no calls (`easegress_operator_mesh_instances_refused_total`)',
+    ],
+    ['callers or called pools with their own metrics in a sidecar', count(mostPeers), 'none', 'they count as `other`'],
+  ];
+}
