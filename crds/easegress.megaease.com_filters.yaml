@@ -365,11 +365,11 @@ spec:
                       serviceRegistry:
                         type: string
                         maxLength: 1024
-                        description: Service registry in which to look up `serviceName`.
+                        description: Name of a ServiceRegistry, or `namespace/name`. Its instances replace `servers` while there are any.
                       serviceName:
                         type: string
                         maxLength: 1024
-                        description: Name of the service in the registry; `servers` is the fallback.
+                        description: Name of the service in the registry.
                       serverTags:
                         maxItems: 64
                         type: array
@@ -500,6 +500,14 @@ spec:
                                       x-kubernetes-preserve-unknown-fields: true
                                     description: Headers that must all match.
                                     x-kubernetes-list-type: atomic
+                      registries:
+                        maxItems: 8
+                        type: array
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: Further registries whose instances are servers of the pool.
+                        x-kubernetes-list-type: atomic
                       outlierDetection:
                         type: object
                         description: Takes servers out of the pool for a while when their requests fail.
@@ -518,7 +526,7 @@ spec:
                         description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.'
                       serviceScheme:
                         type: string
-                        description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
+                        description: 'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.'
                         maxLength: 1024
                       tlsVerify:
                         type: boolean
@@ -922,11 +930,11 @@ spec:
                     serviceRegistry:
                       type: string
                       maxLength: 1024
-                      description: Service registry in which to look up `serviceName`.
+                      description: Name of a ServiceRegistry, or `namespace/name`. Its instances replace `servers` while there are any.
                     serviceName:
                       type: string
                       maxLength: 1024
-                      description: Name of the service in the registry; `servers` is the fallback.
+                      description: Name of the service in the registry.
                     serverTags:
                       maxItems: 64
                       type: array
@@ -935,6 +943,14 @@ spec:
                         maxLength: 256
                         description: A tag.
                       description: Uses only registry instances that have one of these tags.
+                      x-kubernetes-list-type: atomic
+                    registries:
+                      maxItems: 8
+                      type: array
+                      items:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      description: Further registries whose instances are servers of the pool.
                       x-kubernetes-list-type: atomic
                     protocol:
                       type: string
@@ -1050,7 +1066,7 @@ spec:
                       description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.'
                     serviceScheme:
                       type: string
-                      description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
+                      description: 'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.'
                       maxLength: 1024
                     tlsVerify:
                       type: boolean

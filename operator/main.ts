@@ -13,6 +13,7 @@ import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import { openCluster } from './kubernetes/open-cluster.ts';
 import type { PushServer } from './publish/server.ts';
+import { registerRegistryMetrics } from './registries/metrics.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
 import { nginxOptionsOf } from './settings/ingress.ts';
 import type { OperatorSettings } from './settings/settings.ts';
@@ -31,6 +32,7 @@ import { openGateways } from './startup/open-gateways.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { openPurges } from './startup/open-purges.ts';
 import { knativeGatewayOf } from './settings/knative.ts';
+import { registryPolicyOf } from './settings/registries.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
 import { openWriting } from './status/writing/open-writing.ts';
@@ -79,7 +81,10 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const start = options.control ?? startControl;
   const { start: functions, follow } = openFunctions(settings, kit, writing.writing);
   const runner = { env: process.env, argv: [] };
-  const control = run.use(await start({ source, compiling, functions, log, print, runner, ...abortable, ...writing }));
+  const registries = { policy: registryPolicyOf(settings, process.env) };
+  const control = run.use(
+    await start({ source, compiling, functions, registries, log, print, runner, ...abortable, ...writing }),
+  );
 
   const parts: FleetKit = { ...kit, replica, identity, control };
   fleet = joinFleet(settings, parts);
@@ -137,6 +142,7 @@ function openStatusWriting(
 function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, kit: FleetKit): void {
   const { client, cluster, control, admin, metrics, log, run } = kit;
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
+  registerRegistryMetrics(metrics, control.registries);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateKit = { store: control.store, metrics, clock: systemClock, wallClock, log };

@@ -78,6 +78,9 @@ externalNames: false
 references:
   # Allow filters to take values from ConfigMaps. The operator may then read all ConfigMaps in the namespaces it serves.
   configMaps: false
+registries:
+  # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos and ZooKeeper.
+  enabled: false
 customFilters:
   # Run Custom filters from ConfigMaps in the namespace of the release. Whoever can write ConfigMaps there can then run
   # code in the proxies. Needs references.configMaps.

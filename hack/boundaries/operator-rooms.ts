@@ -113,6 +113,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   // Watches service registries, and announces Services in them.
   'operator/registries': {
     rooms: [
+      'proxy/upstream/resolver.ts',
       'operator/compile',
       'operator/kubernetes',
       'operator/resources',
@@ -242,7 +243,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/console/page-build.ts': { rooms: [], packages: ['esbuild'] },
   'operator/console/page-files.ts': { rooms: ['operator/console/page-build.ts'] },
   // Opens what the operator consists of, one file for each part.
-  'operator/startup': { rooms: ['operator', 'proxy/process', 'proxy/primitives'] },
+  'operator/startup': { rooms: ['operator', 'proxy/upstream/connect-policy.ts', 'proxy/process', 'proxy/primitives'] },
   'operator/startup/mesh-accounts.ts': { rooms: ['operator', ...contract] },
   'operator/startup/open-mesh-identity.ts': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/startup/open-functions.ts': { rooms: ['operator', 'proxy/process', ...contract] },
@@ -299,6 +300,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/settings': {
     rooms: [
       'operator/admission/injection/options.ts',
+      'proxy/upstream/connect-policy.ts',
       'operator/console/local-guard.ts',
       'operator/gateways/options.ts',
       'operator/knative/options.ts',

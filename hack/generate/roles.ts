@@ -10,6 +10,7 @@ import {
   gatewayApiRules,
   knativeRules,
   meshRules,
+  registryRules,
 } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 
@@ -25,6 +26,7 @@ const conditions = {
   knative: '(.Values.knative).enabled',
   gatewayAPI: '(.Values.gatewayAPI).enabled',
   mesh: '(.Values.mesh).enabled',
+  registries: '(.Values.registries).enabled',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 } as const;
 
@@ -61,7 +63,7 @@ function admittedTemplate(): string {
 }
 
 function scopeTemplate(scope: AccessScope): string {
-  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules, ...meshRules]
+  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules]
     .filter((rule) => rule.scope === scope)
     .map(ruleText);
   return `\n{{- define "easegress.access.${scope}" -}}\n${rules.join('')}{{- end -}}\n`;

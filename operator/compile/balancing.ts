@@ -30,7 +30,7 @@ export function balancingOf(pool: Pool, warn: Warn): Balancing {
       'the only server of a pool is never ejected; add a server, or use a `CircuitBreaker` policy',
     );
   }
-  if (pool.serviceScheme !== undefined && pool.service === undefined) {
+  if (pool.serviceScheme !== undefined && !hasEndpoints(pool)) {
     warn('serviceScheme', 'the pool has no `service`; put the scheme in the URLs of `servers`');
   }
   return {
@@ -42,11 +42,14 @@ export function balancingOf(pool: Pool, warn: Warn): Balancing {
   };
 }
 
+function hasEndpoints({ service, serviceRegistry = '', registries = [] }: Pool): boolean {
+  return service !== undefined || serviceRegistry !== '' || registries.length > 0;
+}
+
 /** Only known for a URL with an IP address. */
-function hasOneAddress({ servers, service }: Pool): boolean {
-  return (
-    service === undefined && servers.length === 1 && /^\w+:\/\/(?:\[|[\d.]+(?:[:/]|$))/.test(servers[0]?.url ?? '')
-  );
+function hasOneAddress(pool: Pool): boolean {
+  const { servers } = pool;
+  return !hasEndpoints(pool) && servers.length === 1 && /^\w+:\/\/(?:\[|[\d.]+(?:[:/]|$))/.test(servers[0]?.url ?? '');
 }
 
 /** The closest policy that proxies without `selection` know. */

@@ -15,6 +15,7 @@ import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knat
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
+import { type DiscoveredAddress, discoveredKind } from '#operator/resources/registry/discovered-service.ts';
 import { type Claim, claimId, claimsOf } from './claims.ts';
 import { digest, type Output, sameOutput, sameUnit, specDigest } from './emit.ts';
 import { moduleNamespace } from './filter-code.ts';
@@ -38,7 +39,9 @@ import { ingressOfFiles, type IngressOptions, ingressOptions } from './ingress/o
 import { ingressCell } from './ingress/ingresses.ts';
 import { knativeIngressCell } from './knative/ingresses.ts';
 import { serviceMeshCell } from './mesh/service-mesh.ts';
-import type { CompiledUnit, CompileDelta } from './result.ts';
+import { discovered } from './registries/pools.ts';
+import { registriesHome, registryCell } from './registries/registry.ts';
+import type { CompiledUnit, CompileDelta, RegistryAccess } from './result.ts';
 import { serverCell } from './routes.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
 import { type Tenancy, tenancyInput } from './tenancy/options.ts';
@@ -78,6 +81,8 @@ export type CompilerOptions = PortMode & {
   readonly tenancy?: Tenancy;
   /** In a cluster: the namespace whose ConfigMaps may contain modules of filters. Absent = none. */
   readonly customFiltersFrom?: string;
+  /** The operator's namespace, whose registries are trusted with `tenancy: strict`. Absent = none. */
+  readonly registriesHome?: string;
   /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
   readonly trace?: (step: string) => void;
 };
@@ -96,6 +101,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
   if (options.gateways !== undefined) graph.set(gatewayOptions, '', options.gateways);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
+  if (options.registriesHome !== undefined) graph.set(registriesHome, '', options.registriesHome);
   for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
     graph.set(fleetInput, '', options.fleet);
@@ -107,6 +113,12 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
     const key = change.type === 'delete' ? change.key : keyOf(change.object);
     if (key.startsWith(`${fileKind}/`)) {
       graph.set(namedFiles, key, change.type === 'delete' ? null : change.object.spec);
+      return;
+    }
+    if (key.startsWith(`${discoveredKind}/`)) {
+      // Type-safe because only operator/registries makes this kind.
+      const addresses = change.type === 'delete' ? null : (change.object.spec['addresses'] as DiscoveredAddress[]);
+      graph.set(discovered, key, addresses);
       return;
     }
     const before = known.get(key);
@@ -236,6 +248,7 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   Pipeline: pipelineCell,
   GlobalFilter: globalFilterCell,
   FunctionSpec: functionCell,
+  ServiceRegistry: registryCell,
   ServiceMesh: serviceMeshCell,
   Ingress: ingressCell,
   IngressClass: classCell,
@@ -265,6 +278,7 @@ function createOutputs() {
       const removes = new Set<string>();
       const found = new Map<string, readonly Diagnostic[]>();
       const facts = new Map<string, GatewayApiFacts | null>();
+      const registries = new Map<string, RegistryAccess | null>();
       for (const { key, before, after } of changes) {
         if (!isOutput(before) && !isOutput(after)) continue;
         for (const { unit } of isOutput(before) ? before.units : []) removes.add(unit.name);
@@ -272,6 +286,7 @@ function createOutputs() {
         const now = isOutput(after) ? after.diagnostics : [];
         if (!sameValue(now, diagnostics.get(key) ?? [])) found.set(key, now);
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
+        if (!sameValue(accessOf(before), accessOf(after))) registries.set(key, accessOf(after));
       }
       for (const name of upserts.keys()) removes.delete(name);
       for (const name of removes) units.delete(name);
@@ -290,6 +305,7 @@ function createOutputs() {
         removes: [...removes].toSorted(),
         diagnostics: found,
         ...(facts.size > 0 && { facts }),
+        ...(registries.size > 0 && { registries }),
       };
     },
   };
@@ -297,6 +313,10 @@ function createOutputs() {
 
 function factsOf(value: unknown): GatewayApiFacts | null {
   return isOutput(value) ? (value.facts ?? null) : null;
+}
+
+function accessOf(value: unknown): RegistryAccess | null {
+  return isOutput(value) ? (value.registry ?? null) : null;
 }
 
 function isOutput(value: unknown): value is Output {

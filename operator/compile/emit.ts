@@ -8,7 +8,7 @@ import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import type { GatewayApiFacts } from './gateway-facts.ts';
-import type { CompiledUnit } from './result.ts';
+import type { CompiledUnit, RegistryAccess } from './result.ts';
 
 /** An object that a unit comes from. */
 export interface Source {
@@ -23,6 +23,8 @@ export interface Output {
   readonly diagnostics: readonly Diagnostic[];
   /** Only for objects of the Gateway API that are ours. */
   readonly facts?: GatewayApiFacts | undefined;
+  /** Only for a ServiceRegistry that can be used. */
+  readonly registry?: RegistryAccess | undefined;
 }
 
 export function emit<K extends UnitKind>(

@@ -4,8 +4,8 @@
 import type { EndpointsContent } from '#proxy/contract/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
-import { digest, emit, type Output, sameOutput } from './emit.ts';
-import type { CellKind } from './graph.ts';
+import { digest, emit, type Output, sameOutput, type Source } from './emit.ts';
+import type { CellKind, Reader } from './graph.ts';
 import { find, serviceSlices } from './inputs.ts';
 import { portNamed, spokenOf } from './references.ts';
 import { writtenBy } from './tenancy/addresses.ts';
@@ -29,25 +29,32 @@ export const endpointsCell: CellKind<Output> = {
   level: 1,
   same: sameOutput,
   compute(key, read) {
-    const [namespace = '', name = '', wanted = ''] = key.split('/');
-    const service = find(read, 'Service', namespace, name);
-    const spec = service?.object?.spec;
-    const isWritten = writtenBy(read, `${namespace}/${name}`, spec);
-    const slices = Array.from(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [], ([slice, content]) =>
-      isWritten(slice) ? { ...content, outside: true as const } : content,
-    );
-    const port = spec === undefined ? undefined : portNamed(spec, wanted);
-    if (service === null || port === undefined) return { units: [], diagnostics: [] };
-    const wantedPort = { port, ports: tcpPorts(spec?.ports ?? []) };
-    const content: EndpointsContent = {
-      ...spokenOf(port),
-      ...(spec?.sessionAffinity === 'ClientIP' ? { affinity: 'client' } : {}),
-      addresses: addressesOf(slices, wantedPort, spec?.ipFamilies[0] ?? ''),
-    };
-    const source = { origin: service.source.origin, inputs: digest([service.source.inputs, slices]) };
-    return { units: [emit('endpoints', `endpoints/${key}`, content, [source])], diagnostics: [] };
+    const found = serviceEndpoints(read, key);
+    const units = found === null ? [] : [emit('endpoints', `endpoints/${key}`, found.content, [found.source])];
+    return { units, diagnostics: [] };
   },
 };
+
+/** Null if the Service or its port does not exist. */
+export function serviceEndpoints(read: Reader, key: string): { content: EndpointsContent; source: Source } | null {
+  const [namespace = '', name = '', wanted = ''] = key.split('/');
+  const service = find(read, 'Service', namespace, name);
+  const spec = service?.object?.spec;
+  const isWritten = writtenBy(read, `${namespace}/${name}`, spec);
+  const slices = Array.from(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [], ([slice, content]) =>
+    isWritten(slice) ? { ...content, outside: true as const } : content,
+  );
+  const port = spec === undefined ? undefined : portNamed(spec, wanted);
+  if (service === null || port === undefined) return null;
+  const wantedPort = { port, ports: tcpPorts(spec?.ports ?? []) };
+  const content: EndpointsContent = {
+    ...spokenOf(port),
+    ...(spec?.sessionAffinity === 'ClientIP' ? { affinity: 'client' } : {}),
+    addresses: addressesOf(slices, wantedPort, spec?.ipFamilies[0] ?? ''),
+  };
+  const source = { origin: service.source.origin, inputs: digest([service.source.inputs, slices]) };
+  return { content, source };
+}
 
 /**
  * Merges the slices of a Service. A dual-stack Service lists every Pod in the slices of both families. Only the preferred

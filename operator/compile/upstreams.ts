@@ -18,6 +18,7 @@ import { type Place, type ServiceReference, serviceNamed, spokenOf } from './ref
 import type { CompiledUnit } from './result.ts';
 import { serviceFindings } from './service-findings.ts';
 import { policiesOf } from './policies.ts';
+import { discoveryOf } from './registries/pools.ts';
 import { reachOf } from './tenancy/servers.ts';
 import type { FilterValues } from './values.ts';
 
@@ -25,6 +26,9 @@ import type { FilterValues } from './values.ts';
 const takenFromPool = [
   'servers',
   'service',
+  'serviceRegistry',
+  'serviceName',
+  'registries',
   'protocol',
   'loadBalance',
   'healthCheck',
@@ -129,7 +133,7 @@ function upstreamOf(
   const around = filter.spec as Connections;
   const found: Diagnostic[] = [];
   const place = { object: filter.place.object, path: `${filter.place.path}.${use.path}` };
-  let endpoints: string | null = null;
+  let ofService: string | null = null;
   let overTls = pool.servers.some(({ url }) => url.startsWith('https:'));
   // If the entry refers to a Filter object, that is the last source.
   const from = filter.sources.at(-1)?.origin ?? place.object;
@@ -148,14 +152,20 @@ function upstreamOf(
     const service = serviceNamed(read, wanted, { object: place.object, path: `${place.path}.service`, from });
     if ('missing' in service) found.push(service.missing);
     else {
-      read.hold(endpointsCell, service.found.endpoints);
-      endpoints = `endpoints/${service.found.endpoints}`;
+      ofService = service.found.endpoints;
       overTls ||= (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
       const findings = serviceFindings(read, service.found, { object: place.object, path: `${place.path}.service` });
       found.push(
         ...findings.filter(({ code }) => code !== 'BackendProtocolUnclear' || pool.serviceScheme === undefined),
       );
     }
+  }
+  const discovery = discoveryOf(read, pool, ofService, { ...place, from });
+  found.push(...discovery.found);
+  let { endpoints } = discovery;
+  if (endpoints === null && ofService !== null) {
+    read.hold(endpointsCell, ofService);
+    endpoints = `endpoints/${ofService}`;
   }
   const { verifies = !filter.imported } = use;
   const verify = pool.tlsVerify ?? (around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify);

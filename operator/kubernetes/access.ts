@@ -6,6 +6,7 @@ import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
 import { podKind } from '#operator/resources/pod.ts';
+import { serviceRegistryKind } from '#operator/resources/registry/service-registry.ts';
 import { serviceMeshKind } from '#operator/resources/service-mesh.ts';
 
 /**
@@ -23,7 +24,15 @@ export interface AccessRule {
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
-  readonly feature?: 'webhook' | 'injection' | 'mesh' | 'nodes' | 'configMaps' | 'knative' | 'gatewayAPI';
+  readonly feature?:
+    | 'webhook'
+    | 'registries'
+    | 'injection'
+    | 'mesh'
+    | 'nodes'
+    | 'configMaps'
+    | 'knative'
+    | 'gatewayAPI';
   /** What does not work without the permission. */
   readonly why: string;
 }
@@ -205,6 +214,19 @@ export const meshRules: readonly AccessRule[] = [
     verbs: ['patch'],
     feature: 'mesh',
     why: 'ServiceMeshes get no conditions',
+  },
+];
+
+/** Only granted with `registries.enabled`. */
+export const registryRules: readonly AccessRule[] = [
+  readerOf(serviceRegistryKind),
+  {
+    scope: 'watched',
+    group: ownGroup,
+    resources: [`${serviceRegistryKind.plural}/status`],
+    verbs: ['patch'],
+    feature: 'registries',
+    why: 'ServiceRegistries get no conditions',
   },
 ];
 

@@ -14,6 +14,7 @@ import { FirstTurn, type Slices } from './first-turn.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { discoveredKind } from '#operator/resources/registry/discovered-service.ts';
 import type { ObjectSource } from '#operator/sources/object-event.ts';
 import type { AckState } from '#operator/status/acks.ts';
 import type { StatusChange } from '#operator/status/status.ts';
@@ -135,7 +136,8 @@ class ReconcileLoop implements Loop {
     let held = false;
     for (const change of store.takeChanges()) {
       const key = keyIn(change);
-      if (resourceKindsByName.get(key.slice(0, key.indexOf('/')))?.live === true) {
+      const kind = key.slice(0, key.indexOf('/'));
+      if (kind === discoveredKind || resourceKindsByName.get(kind)?.live === true) {
         live.push(change);
       } else {
         held = true;

@@ -4,7 +4,7 @@ import { isIP, SocketAddress } from 'node:net';
 import type { Instance } from './driver.ts';
 
 /** Per service. */
-export const mostInstances = 10_000;
+export const mostInstances = 5000;
 const mostTags = 256;
 
 export interface Checked {

@@ -16,12 +16,10 @@ import {
   registryEndpoint,
   type ServiceRegistrySpec,
 } from '#operator/resources/registry/service-registry.ts';
+import type { RegistryAccess } from '#operator/compile/result.ts';
 import { RegistryError } from './driver.ts';
 
-/** The values of `auth` and `tls`, with references resolved. */
-export type Credentials = Readonly<
-  Partial<Record<'username' | 'password' | 'token' | 'ca' | 'certificate' | 'key', string>>
->;
+export type Credentials = RegistryAccess['credentials'];
 
 export interface LinkOptions {
   readonly spec: ServiceRegistrySpec;

@@ -36,7 +36,7 @@ export interface Timing {
 const productTiming: Timing = { firstMs: 100, unreachableMs: 4000, longestMs: 30_000, confirmMs: 250, startMs: 90_000 };
 
 export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
-  readonly driver: Driver;
+  readonly driver: Pick<Driver, 'watch' | 'read'>;
   readonly log: Log;
   /** `namespace/name`, for the log. */
   readonly name?: string;

@@ -10,7 +10,7 @@ export function classNameOf(spec: Readonly<Record<string, unknown>>): string {
 }
 
 export function hasClass(kind: string): boolean {
-  return kind === 'HTTPServer' || kind === 'FunctionSpec' || kind === 'ServiceMesh';
+  return kind === 'HTTPServer' || kind === 'FunctionSpec' || kind === 'ServiceRegistry' || kind === 'ServiceMesh';
 }
 
 /** True for kinds without a class. */

@@ -41,18 +41,12 @@ const replaced: Readonly<Record<string, string>> = {
   FilterSpec: 'write it as a Filter, and name it in `filterRef` of a Pipeline',
 };
 
-const registry = /^(?:Consul|Etcd|Eureka|Nacos|Zookeeper)ServiceRegistry$/;
-
 /** Null = Easegress has no such kind either. */
 export function easegressKind(kind: string): Counterpart | null {
   if (Object.hasOwn(needless, kind)) {
     return { code: 'ForeignKind', message: `Easegress's \`${kind}\` is not needed here: ${needless[kind]}` };
   }
-  const instead = registry.test(kind)
-    ? 'list the servers in the pools that name it, or name a Kubernetes Service in `service`'
-    : Object.hasOwn(replaced, kind)
-      ? replaced[kind]
-      : undefined;
+  const instead = Object.hasOwn(replaced, kind) ? replaced[kind] : undefined;
   if (instead !== undefined) {
     return { code: 'UnknownKind', message: `Easegress's \`${kind}\` is not supported; ${instead}` };
   }

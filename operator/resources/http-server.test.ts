@@ -210,12 +210,6 @@ describe('HTTPServer says what is wrong:', () => {
       'InvalidField spec.certificateRefs',
       '`https: true`',
     ],
-    [
-      'tags of servers',
-      rule({ backend: '', backendPool: { servers: [{ url: 'http://a' }], serverTags: ['a'] } }),
-      `NotYetActive ${here}.backendPool.serverTags`,
-      'serverTags',
-    ],
   ]);
 
   it('nothing about fields that ask for nothing', () => {

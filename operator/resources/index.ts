@@ -19,6 +19,7 @@ import { namespaceKind } from './namespace.ts';
 import { pipelineKind } from './pipeline.ts';
 import { podKind } from './pod.ts';
 import { referenceGrantKind } from './reference-grant.ts';
+import { serviceRegistryKind } from './registry/service-registry.ts';
 import { secretKind } from './secret.ts';
 import { serviceMeshKind } from './service-mesh.ts';
 import { serviceKind } from './service.ts';
@@ -31,6 +32,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   globalFilterKind,
   functionKind,
   serviceMeshKind,
+  serviceRegistryKind,
   serviceKind,
   endpointSliceKind,
   ingressKind,

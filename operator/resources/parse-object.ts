@@ -16,6 +16,7 @@ import { readHttpServer } from './read-http-server.ts';
 import { readServiceMesh } from './read-service-mesh.ts';
 import { regexpFault } from './regexp-bounds.ts';
 import { readFilterObject, readGlobalFilter, readPipeline, type Reading } from './read-pipeline.ts';
+import { readRegistry } from './registry/read-registry.ts';
 import type { TypedKind, TypedObject } from './typed-object.ts';
 
 export interface ParseResult {
@@ -58,6 +59,7 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   GlobalFilter: ({ spec }) => readBounded(spec, () => readGlobalFilter(spec, ['spec'])),
   FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
   ServiceMesh: ({ spec }) => readBounded(spec, () => readServiceMesh(spec)),
+  ServiceRegistry: ({ spec }) => readRegistry(spec),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
   Gateway: ({ spec }) => readGateway(spec),
   HTTPRoute: ({ spec }) => readHttpRoute(spec),

@@ -96,7 +96,6 @@ describe('Pipeline says what is wrong:', () => {
       `InvalidField ${entry}.pools[0].filter.headers.X-A`,
       '`exact`',
     ],
-    ['tags of servers', pool({ serverTags: ['a'] }), `NotYetActive ${entry}.pools[0].serverTags`],
     ['a slip in what checks servers', proxy({ mtsl: {} }), `UnknownProtectingField ${entry}.mtsl`, '`mtls`'],
     ['a half certificate', proxy({ mtls: { certBase64: 'YQ==' } }), `InvalidField ${entry}.mtls`, '`keyBase64`'],
     ['a limiter without entries', pipeline({ kind: 'RateLimiter' }), `InvalidField ${entry}.urls`, 'missing'],
@@ -243,9 +242,4 @@ describe('a filter of a kind that is not supported yet', () => {
       expect(planned.filter((one) => remedy.includes(`\`${one}\``))).toEqual([]);
     }
   });
-});
-
-it('names no field that has no effect yet', () => {
-  const [field = ''] = findingsOf('Pipeline', pool({ serverTagss: {} }));
-  expect(field).toMatch(/the similar `serverTags` is not supported yet$/);
 });

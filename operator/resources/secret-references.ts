@@ -8,6 +8,7 @@ import { isOfClass } from './class-name.ts';
 import { functionReferences } from './function-references.ts';
 import { knativeClassOf } from './knative-ingress.ts';
 import type { RawObject } from './object.ts';
+import { serviceRegistrySchema } from './registry/service-registry.ts';
 import { tracingSchema } from './tracing.ts';
 
 /** Above the limits of all schemas. Further references are ignored. */
@@ -51,6 +52,7 @@ export function fileReferences({ kind, spec }: RawObject): readonly string[] {
 /** References of filters and exporters to Secrets, ConfigMaps and files. */
 function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
   if (kind === 'HTTPServer') return sourcesIn(tracingSchema, spec['tracing']);
+  if (kind === 'ServiceRegistry') return sourcesIn(serviceRegistrySchema, spec);
   return filtersIn(kind, spec).flatMap(sourcesOf);
 }
 

@@ -18,6 +18,7 @@ import type { KnativeIngressSpec } from './knative-ingress.ts';
 import type { RawObject } from './object.ts';
 import type { PipelineSpec } from './pipeline.ts';
 import type { ReferenceGrantSpec } from './reference-grant.ts';
+import type { ServiceRegistrySpec } from './registry/service-registry.ts';
 import type { SecretSpec } from './secret.ts';
 import type { ServiceMeshSpec } from './service-mesh.ts';
 import type { ServiceSpec } from './service.ts';
@@ -30,6 +31,7 @@ interface Specs {
   FunctionSpec: FunctionSpec;
   ControllerRevision: FunctionRevisionSpec;
   ServiceMesh: ServiceMeshSpec;
+  ServiceRegistry: ServiceRegistrySpec;
   Service: ServiceSpec;
   EndpointSlice: EndpointSliceSpec;
   Ingress: IngressSpec;

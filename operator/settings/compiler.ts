@@ -20,7 +20,13 @@ export function compilerOptionsOf(settings: CompilerSettings): CompilerOptions {
     release: settings.release,
     homeNamespace: settings.podNamespace || 'default',
   };
-  const shared = { className, tenancy, functions, ingress: ingressOptionsOf(settings) };
+  const shared = {
+    registriesHome: settings.podNamespace,
+    className,
+    tenancy,
+    functions,
+    ingress: ingressOptionsOf(settings),
+  };
   if (!kubernetes) return { portMode: 'files', ...shared };
   const defaultCertificate = secret === '' ? null : secret;
   const selfMade = defaultCertificate === null && fleetPorts.some(({ https }) => https);

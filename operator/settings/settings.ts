@@ -15,6 +15,7 @@ import { knativeFault } from './knative.ts';
 import { meshIdentityFields } from './mesh-identity.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
+import { registryFields } from './registries.ts';
 import { tenancyFields } from './tenancy.ts';
 import { oneOf, readSettings } from '#proxy/process/flags.ts';
 
@@ -75,6 +76,7 @@ export const operatorSettingsSchema = z
     ...consoleFields,
     ...adminApiFields,
     ...referenceFields,
+    ...registryFields,
     ...tenancyFields,
     ...functionFields,
     ...ingressFields,

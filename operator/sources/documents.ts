@@ -20,6 +20,7 @@ import { functionLabel } from '#operator/resources/function-revision.ts';
 import { httpServerOf } from '#operator/resources/grpc-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { isEasegressRegistry, serviceRegistryOf } from '#operator/resources/registry/easegress-registries.ts';
 import { withoutZeroValues } from '#operator/resources/zero-values.ts';
 
 export interface DocumentFinding {
@@ -64,6 +65,7 @@ export function readDocument(value: unknown, location: string): DocumentReading 
     return readAll(items, location);
   }
   if (kind === 'GRPCServer' && value['apiVersion'] === undefined) return readGrpcServer(value, location);
+  if (isEasegressRegistry(kind)) return readDocument(serviceRegistryOf(kind, value), location);
   if (isOthersKind(kind, value['apiVersion'])) return foreignKind(kind, String(value['apiVersion']));
   const known = kindStated(kind, value['apiVersion']);
   if (known === undefined || !isSelected(known, value)) {

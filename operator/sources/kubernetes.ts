@@ -47,6 +47,8 @@ export interface KubernetesOptions {
   readonly gatewayApi?: boolean;
   /** Whether the kinds of the mesh are read. Default: no. */
   readonly mesh?: boolean;
+  /** Whether ServiceRegistries are read. Default: no. */
+  readonly registries?: boolean;
   /** Its options can name ConfigMaps. */
   readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
@@ -146,6 +148,7 @@ class ClusterSource implements KubernetesSource {
       if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
       if (kind.feature === 'gatewayAPI' && !gatewayApi) continue;
       if (kind.feature === 'mesh' && this.options.mesh !== true) continue;
+      if (kind.feature === 'registries' && this.options.registries !== true) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.feature === 'functions') {
         for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);

@@ -20,6 +20,7 @@ import type { StatusWriter } from '#operator/status/writing/status-writer.ts';
 import { createStore, type Store } from '#operator/store/store.ts';
 import { RecentChanges } from '#operator/top/recent-changes.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { Registries, type RegistriesOptions } from '#operator/registries/registries.ts';
 import { functionsOfFolder, gatewayOf, type StartFunctions } from './open-functions.ts';
 
 export interface Control extends AsyncDisposable {
@@ -34,6 +35,7 @@ export interface Control extends AsyncDisposable {
   readonly changes: RecentChanges;
   readonly loop: Loop;
   readonly purges: Purges;
+  readonly registries: Registries;
   /** Null = nothing is written. */
   readonly writer: StatusWriter | null;
 }
@@ -48,6 +50,8 @@ export interface ControlOptions {
   readonly writing?: StatusWriting;
   /** Absent = as for a folder, without an address for cron calls. */
   readonly functions?: StartFunctions;
+  /** Absent = registries may be at any address. */
+  readonly registries?: RegistriesOptions;
   /** For the runner of inline functions, which is a child process unless status is written to a cluster. */
   readonly runner?: ChildRunnerOptions;
   /** Gets the facts about objects of the Gateway API that a compile has changed. */
@@ -68,6 +72,7 @@ export async function startControl({
   writing,
   onFacts,
   functions: given,
+  registries: registryOptions,
   runner = { env: {}, argv: [] },
 }: ControlOptions): Promise<Control> {
   await using run = new AsyncDisposableStack();
@@ -75,8 +80,10 @@ export async function startControl({
   const compiler = createCompiler(compiling);
   const gateway = gatewayOf(compiling?.ingress ?? ingressOfFiles, '');
   const startFunctions = given ?? functionsOfFolder({ gateway, compiling: compiling ?? {}, log });
-  const functions = startFunctions(store, (stale) => reporter.update({ stale }));
-  const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored, functions);
+  const refresh = (stale: readonly string[]): void => reporter.update({ stale });
+  const functions = startFunctions(store, refresh);
+  const registries = new Registries({ ...registryOptions, store, refresh, clock: systemClock, log });
+  const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored, functions, registries);
   const writer = writing === undefined ? null : run.use(writing.start(statuses, store));
   const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
   const reporter = run.use(
@@ -90,6 +97,7 @@ export async function startControl({
     }),
   );
   run.use(functions);
+  run.use(registries);
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   const questions = new FleetQuestions(sessions, systemClock);
   const recent = new RecentChanges(() => systemClock.now());
@@ -104,6 +112,7 @@ export async function startControl({
       compile(changes) {
         const delta = compiler.update(changes);
         if (delta.facts !== undefined) onFacts?.(delta.facts);
+        registries.compiled(delta);
         return delta;
       },
       slices: compiler,
@@ -132,6 +141,7 @@ export async function startControl({
     changes: recent,
     loop,
     purges,
+    registries,
     writer,
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

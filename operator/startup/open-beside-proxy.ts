@@ -7,9 +7,11 @@ import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts'
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
+import { registerRegistryMetrics } from '#operator/registries/metrics.ts';
 import { adminApiFields } from '#operator/settings/admin-api.ts';
 import { consoleSettingsSchema } from '#operator/settings/console.ts';
 import type { Address } from '#operator/settings/optional-address.ts';
+import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { startControl, type Control } from './control.ts';
 import { registerPages } from './debug-pages.ts';
 import { prepareAdminApi } from './open-admin-api.ts';
@@ -25,7 +27,11 @@ export interface BesideProxyOptions {
   readonly apiAddr: Address | null;
   readonly files: string;
   readonly ingress: IngressOptions;
-  readonly proxy: { readonly logLevel: LogLevel; readonly logFormat: 'json' | 'text'; readonly portOffset: number };
+  readonly proxy: {
+    readonly logLevel: LogLevel;
+    readonly logFormat: 'json' | 'text';
+    readonly portOffset: number;
+  } & Parameters<typeof connectPolicyOf>[0];
   /** For the runner of inline functions. */
   readonly runnerFlags: readonly string[];
 }
@@ -49,6 +55,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       source: await folderSource(files, compiling),
       compiling,
       functions: functionsOfFolder({ gateway: gatewayOf(ingress, '127.0.0.1', portOffset), compiling, log }),
+      registries: { policy: connectPolicyOf(options.proxy) },
       log,
       // The access log may have standard output for itself.
       print: linePrinter(logFormat, log, lineOutlet(2)),
@@ -72,6 +79,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       proxyMetrics.resolve(metrics);
       web?.register(admin, metrics);
       registerPages(admin, control);
+      registerRegistryMetrics(metrics, control.registries);
       acceptLocalPurges(admin, control);
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),

@@ -70,6 +70,7 @@ export function clusterSource(settings: OperatorSettings, client: ApiClient, log
     className,
     configMaps,
     gatewayApi: settings.gatewayApi,
+    registries: settings.registries,
     mesh: settings.mesh,
     functionNamespaces: settings.functionNamespaces,
     knativeClass: servedKnativeClass(settings),

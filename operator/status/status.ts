@@ -78,7 +78,7 @@ const nothingBefore = (): readonly Condition[] => [];
 export function createStatusTable(
   now: () => number,
   stored: (key: string) => readonly Condition[] = nothingBefore,
-  special?: KindStatus,
+  ...specials: readonly KindStatus[]
 ): StatusTable {
   const backends = new BackendIndex();
   const expiry = new ExpiryWatch(now);
@@ -148,7 +148,7 @@ export function createStatusTable(
       return current && backends.reached(wanted.keys(), { sessions });
     },
     update({ objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] }) {
-      const dirty = new Set([...stale, ...(special?.take(objects) ?? [])]);
+      const dirty = new Set([...stale, ...specials.flatMap((each) => [...each.take(objects)])]);
       acks = newAcks ?? acks;
       takeObjects(objects, dirty);
       if (delta !== undefined) takeDelta(delta, dirty);
@@ -170,8 +170,9 @@ export function createStatusTable(
         // A non-leader knows less about the fleet than the leader recorded in the object.
         const previous = [...(before?.conditions ?? []), ...stored(key)];
         const input = { generation, diagnostics, units: units.unitsOf(key), acks, previous };
+        const special = specials.find(({ kind }) => kind === object.kind);
         const own =
-          object.kind === special?.kind
+          special !== undefined
             ? special.describe(key, { ...input, previous: stored(key) })
             : facts.describe(key, input);
         const status: ObjectStatus = { object, diagnostics, ...(own ?? { conditions: conditionsOf(input) }) };

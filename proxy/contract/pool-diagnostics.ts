@@ -1,4 +1,4 @@
-// The part of the catalogue (diagnostics.ts) about load balancing and health checks.
+// The part of the catalogue (diagnostics.ts) about load balancing, health checks and registries.
 
 export const poolDiagnostics = {
   PoolSettingIgnored: {
@@ -7,5 +7,13 @@ export const poolDiagnostics = {
     cause:
       'A setting for load balancing, sticky sessions, health checks or caching is incomplete, or does not fit the rest of the pool. The pool serves requests without it.',
     remedy: 'Correct the field that the message names.',
+  },
+  RegistryNotFound: {
+    severity: 'warning',
+    title: 'Registry of a pool cannot be used',
+    cause:
+      'A pool names a ServiceRegistry that does not exist, has another class, or is in a namespace that does not allow this. The pool uses its other servers, and answers 503 if it has none.',
+    remedy:
+      'Create the ServiceRegistry or the ReferenceGrant, or correct the name. In a cluster, set `registries.enabled: true` in the values of the chart.',
   },
 } as const;

@@ -21,6 +21,7 @@ import { hostTls } from './host-tls.ts';
 import { meshFields } from './mesh-identity.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
+import { endpointsContent, upstreamProtocol } from './endpoints-unit.ts';
 import { pathTracing, tracingContent } from './tracing.ts';
 
 const unitName = z.string().min(1).max(1024);
@@ -283,7 +284,6 @@ const valueContent = z.strictObject({ base64: z.string().meta({ secret: true }) 
  * The protocol used with an origin. `http2`: prior knowledge in cleartext, ALPN over TLS. `auto`: HTTP/2 if the origin
  * negotiates it over TLS, otherwise HTTP/1.1.
  */
-const upstreamProtocol = z.enum(['http1', 'http2', 'auto']);
 export type UpstreamProtocol = z.infer<typeof upstreamProtocol>;
 
 const upstreamServer = z.strictObject({
@@ -385,25 +385,6 @@ export const upstreamContent = z.strictObject({
   /** Timeout until the response head, over all attempts. Absent = none. */
   timeLimit: z.number().int().min(1).optional().meta({ since: 11 }),
   tls: upstreamTls,
-});
-
-/** Live. Name: `endpoints/<namespace>/<service>/<port name or number>`. */
-const endpointsContent = z.strictObject({
-  scheme: z.enum(['http', 'https']),
-  /** Absent = `http1`. */
-  protocol: upstreamProtocol.optional(),
-  /** The requests of one client address go to one of them, whatever the balancer. Absent = to any. */
-  affinity: z.literal('client').optional().meta({ since: 6 }),
-  addresses: z.array(
-    z.strictObject({
-      ip: z.string(),
-      port: z.number().int(),
-      ready: z.boolean(),
-      terminating: z.boolean(),
-      /** A user wrote the address into an EndpointSlice; see `servers`. */
-      outside: z.literal(true).optional().meta({ since: 8, protects: true }),
-    }),
-  ),
 });
 
 // ── certificates ────────────────────────────────────────────────────────────────────────────────────────────────

@@ -12,11 +12,9 @@ export function checkPool(pool: Pool, path: string): PoolFinding[] {
   const add = (at: string, message: string): void => {
     found.push([at === '' ? path : `${path}.${at}`, message, 'InvalidPool']);
   };
-  if (pool.servers.length === 0 && pool.service === undefined && (pool.serviceName ?? '') === '') {
+  const discovers = (pool.serviceName ?? '') !== '' || (pool.registries ?? []).length > 0;
+  if (pool.servers.length === 0 && pool.service === undefined && !discovers) {
     add('', 'the pool has no servers; set `servers`, `service` or `serviceName`');
-  }
-  if (pool.service !== undefined && (pool.serviceName ?? '') !== '') {
-    add('service', 'the pool has both `service` and `serviceName`; remove one of them');
   }
   const weighted = pool.servers.filter((server) => server.weight !== undefined).length;
   if (weighted !== 0 && weighted !== pool.servers.length) {
@@ -30,12 +28,6 @@ export function checkPool(pool: Pool, path: string): PoolFinding[] {
     add(
       `servers[${cleartext}].url`,
       `\`h2c://\` means HTTP/2, but \`protocol\` is \`${pool.protocol}\`; change one of them`,
-    );
-  }
-  if (pool.healthCheck !== undefined && (pool.serviceName ?? '') !== '') {
-    add(
-      'healthCheck',
-      '`healthCheck` cannot be combined with `serviceName`, because the registry checks the health of servers; remove it',
     );
   }
   if (pool.loadBalance.policy === 'headerHash' && (pool.loadBalance.headerHashKey ?? '') === '') {

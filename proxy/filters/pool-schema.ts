@@ -26,7 +26,11 @@ const serverSchema = z
           'URL of the server. A path in it is prepended to the request path. `h2c://` means HTTP/2 without TLS.',
         format: 'url',
       }),
-    tags: list(requiredText('A tag.', 256), 64, 'Tags that `serverTags` selects by.').default([]),
+    tags: list(
+      requiredText('A tag.', 256),
+      64,
+      'Labels for readers. `serverTags` only selects instances of registries.',
+    ).default([]),
     weight: integer(
       'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
       0,
@@ -85,17 +89,25 @@ const serviceRefSchema = z.strictObject({
   namespace: text('Namespace of the Service. Default: the namespace of this object.', 253).optional(),
 });
 
+const registryWords = 'Name of a ServiceRegistry, or `namespace/name`.';
+const tagsField = (description: string) => list(requiredText('A tag.', 256), 64, description);
+
 export const poolSchema = z
   .strictObject({
     servers: list(serverSchema, 1000, 'Servers by URL.').default([]),
     service: serviceRefSchema.meta({ description: 'Kubernetes Service whose endpoints are the servers.' }).optional(),
-    serviceRegistry: text('Service registry in which to look up `serviceName`.').meta({ inactive: true }).optional(),
-    serviceName: text('Name of the service in the registry; `servers` is the fallback.')
-      .meta({ inactive: true })
-      .optional(),
-    serverTags: list(requiredText('A tag.', 256), 64, 'Uses only registry instances that have one of these tags.')
-      .meta({ inactive: true })
-      .default([]),
+    serviceRegistry: text(`${registryWords} Its instances replace \`servers\` while there are any.`).optional(),
+    serviceName: text('Name of the service in the registry.').optional(),
+    serverTags: tagsField('Uses only registry instances that have one of these tags.').default([]),
+    registries: list(
+      z.strictObject({
+        serviceRegistry: requiredText(registryWords),
+        serviceName: requiredText('Name of the service there. Default: `serviceName` of the pool.').optional(),
+        serverTags: tagsField('Tags to select by there. Default: `serverTags` of the pool.').optional(),
+      }),
+      8,
+      'Further registries whose instances are servers of the pool.',
+    ).optional(),
     protocol: z
       .enum(['http1', 'http2', 'auto'])
       .meta({
@@ -145,7 +157,10 @@ export const poolSchema = z
     ).optional(),
     serviceScheme: z
       .enum(['http', 'https'])
-      .meta({ description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.' })
+      .meta({
+        description:
+          'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.',
+      })
       .optional(),
     tlsVerify: flag(
       'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.',
@@ -167,6 +182,7 @@ export const poolSchema = z
 
 /** Fields that the pools of WebSocketProxy and GRPCProxy have as well. */
 export const commonPoolFields = poolSchema.pick({
+  registries: true,
   outlierDetection: true,
   maxConcurrentRequests: true,
   connectTimeout: true,

@@ -4,6 +4,7 @@
 
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import { PackedUnits } from './packed-units.ts';
+import { lacksInstances, withKeptInstances } from './kept-instances.ts';
 import type { ApplyResult, UnitTable as SentTable } from '#proxy/sources/source.ts';
 import type { Packed } from '#proxy/sources/unit-blocks.ts';
 
@@ -48,9 +49,15 @@ export class UnitTable {
 
   /**
    * Removes unusable certificates from the change where they would replace a working one, which serves until it
-   * expires. The old hash stays too, so the operator resends the unit when the proxy reconnects.
+   * expires. The old hash stays too, so the operator resends the unit when the proxy reconnects. Instances of registries
+   * that the operator does not know yet are kept as well.
    */
-  lasting<C extends LiveChange>(change: C, wallClock: number): C {
+  lasting<C extends LiveChange>(offered: C, wallClock: number): C {
+    const complete = (unit: WireUnit): WireUnit =>
+      lacksInstances(unit) ? withKeptInstances(unit, this.accepted.get(unit.name)) : unit;
+    const change = offered.upserts.some(lacksInstances)
+      ? { ...offered, upserts: offered.upserts.map(complete) }
+      : offered;
     const unusable = change.upserts.filter(({ kind, content }) => kind === 'certificate' && isEmpty(content));
     if (unusable.length === 0) return change;
     const ended = unusable.filter(({ name }) => (this.certificateEnds.get(name) ?? 0) <= wallClock);

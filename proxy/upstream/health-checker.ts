@@ -157,6 +157,8 @@ function addressesOf(content: UpstreamContent, endpoints: EndpointsContent | nul
     }
   };
   for (const server of content.servers) add(server);
-  for (const server of endpointServers(endpoints, found.size > 0, content.endpointScheme)) add(server);
+  for (const server of endpointServers(endpoints, found.size > 0, content.endpointScheme)) {
+    found.set(endpointOf({ address: server.ip, port: server.port }), { server, address: server.ip });
+  }
   return found;
 }

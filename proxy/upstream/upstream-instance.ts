@@ -16,7 +16,7 @@ import { createClientAffinity } from './client-affinity.ts';
 import { type ConnectKit, type ConnectTarget, TlsTarget, tlsContext } from './connect.ts';
 import { Concurrency } from './concurrency.ts';
 import type { DeadlineQueue } from './deadlines.ts';
-import { endpointServers, onlyTerminating } from './endpoint-servers.ts';
+import { endpointServers, onlyTerminating, statedServers } from './endpoint-servers.ts';
 import type { FailureTally } from './failure-tally.ts';
 import { Http2Pool } from './http2-pool.ts';
 import { IdleBudget } from './idle.ts';
@@ -389,13 +389,13 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const used = new Map<string, KeyedPool>();
     const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
     const targets: Target[] = [];
-    for (const server of this.content.servers) {
+    for (const server of statedServers(this.content, this.endpoints)) {
       const addresses = isIP(server.host) === 0 ? (this.resolved?.get(server.host) ?? []) : [server.host];
       const pools = addresses.map((address) => poolOf(server, address));
       if (pools.length > 0) targets.push(new Target(server, this.content, pools));
     }
     for (const server of endpointServers(this.endpoints, targets.length > 0, this.content.endpointScheme)) {
-      targets.push(new Target(server, this.content, [poolOf(server, server.host)]));
+      targets.push(new Target(server, this.content, [poolOf(server, server.ip)]));
     }
     for (const [key, { pool }] of former) if (!used.has(key)) pool.drain();
     // A copied array has no spare capacity.

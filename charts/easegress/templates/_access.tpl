@@ -143,6 +143,18 @@
   resources: [servicemeshes/status]
   verbs: [patch]
 {{- end }}
+{{- if (.Values.registries).enabled }}
+# Without this rule, pools get no servers from registries.
+- apiGroups: [easegress.megaease.com]
+  resources: [serviceregistries]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.registries).enabled }}
+# Without this rule, ServiceRegistries get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [serviceregistries/status]
+  verbs: [patch]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.own" -}}
@@ -300,7 +312,7 @@
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]
-  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes]
+  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries]
   operations: [CREATE, UPDATE]
   scope: Namespaced
 - apiGroups: [networking.k8s.io]

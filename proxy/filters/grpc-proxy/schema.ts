@@ -25,7 +25,11 @@ const serverSchema = z
         description:
           'Address of the server, such as `orders:9001`. `https://` means TLS, everything else HTTP/2 without TLS.',
       }),
-    tags: list(requiredText('A tag.', 256), 64, 'Tags that `serverTags` selects by.').default([]),
+    tags: list(
+      requiredText('A tag.', 256),
+      64,
+      'Labels for readers. `serverTags` only selects instances of registries.',
+    ).default([]),
     weight: integer(
       'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
       0,

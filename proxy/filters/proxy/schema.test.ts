@@ -46,14 +46,8 @@ describe('the fields of Proxy', () => {
     expect(proxySchema.spec.safeParse({ pools: [{ servers: [{ url }] }] }).success).toBe(false);
   });
 
-  it('name every field whose machinery is not built, and none of them protects', () => {
-    // The mirror pool has the same fields as other pools.
-    expect([...new Set(proxySchema.inactive.map(({ path }) => path.replace('mirrorPool', 'pools[]')))]).toEqual([
-      'pools[].serviceRegistry',
-      'pools[].serviceName',
-      'pools[].serverTags',
-    ]);
-    expect(proxySchema.inactive.filter((field) => field.protects)).toEqual([]);
+  it('all have an effect', () => {
+    expect(proxySchema.inactive).toEqual([]);
   });
 });
 
@@ -76,16 +70,6 @@ describe('the pools of Proxy', () => {
       'HTTP/2 by URL and another protocol',
       [{ servers: [server, { url: 'h2c://a' }], protocol: 'auto' }],
       'pools[0].servers[1].url: `h2c://` means HTTP/2, but `protocol` is `auto`',
-    ],
-    [
-      'both a Service and a registry',
-      [{ service: { name: 'a', port: 80 }, serviceName: 'a' }],
-      'pools[0].service: the pool has both',
-    ],
-    [
-      'a health check beside a registry',
-      [{ serviceName: 'a', healthCheck: {} }],
-      'pools[0].healthCheck: `healthCheck` cannot be combined',
     ],
     [
       'headerHash without a header',

@@ -23,7 +23,11 @@ const serverSchema = z
           'URL of the server. `http` means `ws`, and `https` means `wss`. A path in it is prepended to the request path.',
         format: 'url',
       }),
-    tags: list(requiredText('A tag.', 256), 64, 'Tags that `serverTags` selects by.').default([]),
+    tags: list(
+      requiredText('A tag.', 256),
+      64,
+      'Labels for readers. `serverTags` only selects instances of registries.',
+    ).default([]),
     weight: integer(
       'Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.',
       0,

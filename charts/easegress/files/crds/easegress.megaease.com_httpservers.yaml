@@ -738,7 +738,7 @@ spec:
                                           minLength: 1
                                           maxLength: 256
                                           description: A tag.
-                                        description: Tags that `serverTags` selects by.
+                                        description: Labels for readers. `serverTags` only selects instances of registries.
                                         x-kubernetes-list-type: atomic
                                       weight:
                                         type: integer
@@ -778,11 +778,11 @@ spec:
                                 serviceRegistry:
                                   type: string
                                   maxLength: 1024
-                                  description: Service registry in which to look up `serviceName`.
+                                  description: Name of a ServiceRegistry, or `namespace/name`. Its instances replace `servers` while there are any.
                                 serviceName:
                                   type: string
                                   maxLength: 1024
-                                  description: Name of the service in the registry; `servers` is the fallback.
+                                  description: Name of the service in the registry.
                                 serverTags:
                                   maxItems: 64
                                   type: array
@@ -792,6 +792,37 @@ spec:
                                     maxLength: 256
                                     description: A tag.
                                   description: Uses only registry instances that have one of these tags.
+                                  x-kubernetes-list-type: atomic
+                                registries:
+                                  maxItems: 8
+                                  type: array
+                                  items:
+                                    type: object
+                                    properties:
+                                      serviceRegistry:
+                                        type: string
+                                        minLength: 1
+                                        maxLength: 1024
+                                        description: Name of a ServiceRegistry, or `namespace/name`.
+                                      serviceName:
+                                        type: string
+                                        minLength: 1
+                                        maxLength: 1024
+                                        description: 'Name of the service there. Default: `serviceName` of the pool.'
+                                      serverTags:
+                                        maxItems: 64
+                                        type: array
+                                        items:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 256
+                                          description: A tag.
+                                        description: 'Tags to select by there. Default: `serverTags` of the pool.'
+                                        x-kubernetes-list-type: atomic
+                                    required:
+                                      - serviceRegistry
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  description: Further registries whose instances are servers of the pool.
                                   x-kubernetes-list-type: atomic
                                 protocol:
                                   type: string
@@ -1432,7 +1463,7 @@ spec:
                                   enum:
                                     - http
                                     - https
-                                  description: 'Whether the endpoints of `service` use TLS. Default: as the port of the Service says.'
+                                  description: 'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.'
                                 tlsVerify:
                                   type: boolean
                                   description: 'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.'

@@ -124,6 +124,16 @@ spec:
             {{- if (.Values.references).configMaps }}
             - --config-maps=true
             {{- end }}
+            {{- if (.Values.registries).enabled }}
+            - --registries=true
+            - --restrict-upstreams={{ .Values.proxy.restrictUpstreams }}
+            {{- with .Values.proxy.allowUpstreams }}
+            - --allow-upstreams={{ join "," . }}
+            {{- end }}
+            {{- with .Values.proxy.clusterNetworks }}
+            - --cluster-networks={{ join "," . }}
+            {{- end }}
+            {{- end }}
             {{- if (.Values.customFilters).enabled }}
             {{- if not (.Values.references).configMaps }}
             {{- fail "customFilters.enabled: modules are read from ConfigMaps; also set references.configMaps: true" }}

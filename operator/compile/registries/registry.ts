@@ -1,0 +1,56 @@
+// What a ServiceRegistry compiles to: findings, and what the operator needs to connect to it. Proxies get none of this.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import { registryEndpoint } from '#operator/resources/registry/service-registry.ts';
+import { type Output, sameOutput } from '../emit.ts';
+import type { CellKind, InputKind, Reader } from '../graph.ts';
+import { find } from '../inputs.ts';
+import type { RegistryAccess } from '../result.ts';
+import { tenancyInput } from '../tenancy/options.ts';
+import { reachOf } from '../tenancy/servers.ts';
+import { optionalText } from '../values.ts';
+
+/** The operator's namespace, or ``. */
+export const registriesHome: InputKind<string> = { name: 'registries-home', level: 0, absent: '' };
+
+/** With `tenancy: strict`, only registries in the operator's namespace may lead into the cluster. */
+export function isTenants(read: Reader, namespace: string): boolean {
+  return read.get(tenancyInput, '') === 'strict' && namespace !== read.get(registriesHome, '');
+}
+
+/** Key: that of the object. */
+export const registryCell: CellKind<Output> = {
+  name: 'registry',
+  level: 2,
+  same: (before, after) => sameOutput(before, after) && sameValue(before.registry, after.registry),
+  compute(key, read) {
+    const [, namespace = '', name = ''] = key.split('/');
+    const parsed = find(read, 'ServiceRegistry', namespace, name);
+    const spec = parsed?.object?.spec;
+    if (parsed === null || spec === undefined) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
+    const { origin } = parsed.source;
+    const faults: Diagnostic[] = [];
+    const credentials: Partial<Record<keyof RegistryAccess['credentials'], string>> = {};
+    const fields = [
+      ...(['username', 'password', 'token'] as const).map((field) => ['auth', field, spec.auth?.[field]] as const),
+      ...(['ca', 'certificate', 'key'] as const).map((field) => ['tls', field, spec.tls?.[field]] as const),
+    ];
+    for (const [section, field, value] of fields) {
+      if (value === undefined) continue;
+      const text = optionalText(read, value, origin);
+      // A value from a file usually ends with a line break.
+      if (typeof text === 'string') credentials[field] = text.replace(/\r?\n$/, '');
+      else faults.push(diagnostic('ValueNotFound', origin, `spec.${section}.${field}.valueFrom`, text.missing));
+    }
+    let outside = false;
+    for (const [index, written] of isTenants(read, namespace) ? spec.endpoints.entries() : []) {
+      const place = { object: origin, path: `spec.endpoints[${index}]` };
+      const reach = reachOf(read, registryEndpoint(written)?.host ?? '', origin, place);
+      if ('refused' in reach) faults.push(reach.refused);
+      else outside ||= reach.outside === true;
+    }
+    const registry = faults.length === 0 ? { spec, credentials, outside } : undefined;
+    return { units: [], diagnostics: [...parsed.diagnostics, ...faults], registry };
+  },
+};

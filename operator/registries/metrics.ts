@@ -1,0 +1,37 @@
+// Metrics of service registries, by `namespace/name` of the ServiceRegistry.
+
+import { systemClock } from '#proxy/process/clock.ts';
+import type { Metrics, Sample } from '#proxy/process/metrics.ts';
+import type { Followed, Registries } from './registries.ts';
+
+export function registerRegistryMetrics(metrics: Metrics, { followed }: Registries): void {
+  const gauge = (name: string, help: string, read: (each: Followed) => number): void =>
+    metrics.gauge({ name, help }, () => Array.from(followed, ([registry, each]): Sample => [{ registry }, read(each)]));
+  gauge('easegress_registry_live', '1 if the instances of a registry are current, else 0.', ({ watcher }) =>
+    Number(watcher?.state.state === 'live'),
+  );
+  gauge(
+    'easegress_registry_stale_seconds',
+    'Time for which a registry that pools use has not been live.',
+    ({ watcher, uses }) =>
+      watcher === null || uses.size === 0 || watcher.state.state === 'live'
+        ? 0
+        : (systemClock.now() - watcher.notLiveSince) / 1000,
+  );
+  gauge('easegress_registry_services', 'Services of a registry that pools name.', ({ uses }) => uses.size);
+  gauge(
+    'easegress_registry_instances',
+    'Instances that a registry lists for those services.',
+    ({ watcher }) => watcher?.counts().instances ?? 0,
+  );
+  gauge(
+    'easegress_registry_instances_ignored',
+    'Instances with an invalid, unresolved or refused address, or above the limit.',
+    ({ watcher, book }) => (watcher?.counts().dropped ?? 0) + book.dropped,
+  );
+  metrics.counter({ name: 'easegress_registry_failures_total', help: 'Failed reads of a registry, by reason.' }, () =>
+    [...followed].flatMap(([registry, { failures }]) =>
+      Array.from(failures, ([reason, count]): Sample => [{ registry, reason }, count]),
+    ),
+  );
+}

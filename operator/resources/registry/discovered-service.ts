@@ -1,0 +1,22 @@
+// The instances of one service of a registry, as an internal live kind that users cannot write. It exists from the moment
+// this replica knows the service until no pool names it.
+
+import type { ObjectKey } from '#operator/resources/object.ts';
+
+export const discoveredKind = 'DiscoveredService';
+
+export interface DiscoveredAddress {
+  readonly ip: string;
+  /** The name that the registry lists, if it lists no address. */
+  readonly host?: string;
+  readonly port: number;
+  readonly secure: boolean;
+  /** On the scale of the registry; 0 = not set. */
+  readonly weight: number;
+  readonly tags: readonly string[];
+}
+
+/** `registry`: `namespace/name`. */
+export function discoveredKey(registry: string, service: string): ObjectKey {
+  return { kind: discoveredKind, namespace: '', name: `${registry}/${service}` };
+}

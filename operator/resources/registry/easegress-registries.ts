@@ -1,0 +1,96 @@
+// Easegress has a kind for each product, such as ConsulServiceRegistry. This translates them to a ServiceRegistry, with
+// the defaults of Easegress. Unknown fields and invalid values pass through, so that the schema reports them.
+
+type Mapping = Readonly<Record<string, unknown>>;
+
+const translations: Readonly<Record<string, (fields: Mapping) => Mapping>> = {
+  ConsulServiceRegistry: ({ address, scheme, datacenter, namespace, serviceTags, token, ...rest }) => ({
+    ...rest,
+    type: 'consul',
+    endpoints: [urlOf(scheme, address ?? '127.0.0.1:8500')],
+    ...section('auth', { token }),
+    ...section('consul', { datacenter, namespace, serviceTags }),
+  }),
+  // Changes are watched, so nothing is cached.
+  EtcdServiceRegistry: ({ prefix, cacheTimeout: _unused, ...rest }) => ({
+    ...rest,
+    type: 'etcd',
+    ...section('etcd', { prefix }),
+  }),
+  EurekaServiceRegistry: ({ endpoints = ['http://127.0.0.1:8761/eureka'], ...rest }) => ({
+    ...rest,
+    type: 'eureka',
+    ...withoutLogin(endpoints),
+  }),
+  NacosServiceRegistry: ({ servers, namespace, username, password, ...rest }) => ({
+    ...rest,
+    type: 'nacos',
+    endpoints: Array.isArray(servers) ? servers.map(nacosUrl) : servers,
+    ...section('auth', { username, password }),
+    ...section('nacos', { namespace }),
+  }),
+  ZookeeperServiceRegistry: ({ zkservices = ['127.0.0.1:2181'], conntimeout = '6s', prefix = '/', ...rest }) => ({
+    ...rest,
+    type: 'zookeeper',
+    endpoints: zkservices,
+    timeout: conntimeout,
+    zookeeper: { prefix },
+  }),
+};
+
+export function isEasegressRegistry(kind: string): boolean {
+  return Object.hasOwn(translations, kind);
+}
+
+/** The document, or the `spec` of a custom resource, as that of a ServiceRegistry. */
+export function serviceRegistryOf(kind: string, document: Mapping): Mapping {
+  const translate = (fields: Mapping): Mapping => translations[kind]?.(stated(fields)) ?? fields;
+  const { spec } = document;
+  return {
+    ...(isMapping(spec) ? { ...document, spec: translate(spec) } : translate(document)),
+    kind: 'ServiceRegistry',
+  };
+}
+
+/** Go writes absent values as empty ones. */
+function stated(fields: Mapping): Mapping {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => (value ?? '') !== ''));
+}
+
+function section(name: string, fields: Mapping): Mapping {
+  const kept = stated(fields);
+  return Object.keys(kept).length === 0 ? {} : { [name]: kept };
+}
+
+function urlOf(scheme: unknown, address: unknown): unknown {
+  if (typeof address !== 'string' || address.includes('://')) return address;
+  return `${typeof scheme === 'string' ? scheme : 'http'}://${address}`;
+}
+
+function nacosUrl(server: unknown): unknown {
+  if (!isMapping(server)) return server;
+  const { scheme, ipAddr, port = 8848, contextPath = '/nacos' } = stated(server);
+  if (typeof ipAddr !== 'string' || typeof port !== 'number' || typeof contextPath !== 'string') return server;
+  return urlOf(scheme, `${ipAddr.includes(':') ? `[${ipAddr}]` : ipAddr}:${port}/${contextPath.replace(/^\//, '')}`);
+}
+
+/** Clients of Eureka put user and password into the URL. */
+function withoutLogin(endpoints: unknown): Mapping {
+  if (!Array.isArray(endpoints)) return { endpoints };
+  let auth: Mapping = {};
+  const bare = endpoints.map((endpoint: unknown) => {
+    const url = typeof endpoint === 'string' ? URL.parse(endpoint) : null;
+    if (url === null || url.username === '') return endpoint;
+    auth = { username: unescape(url.username), password: unescape(url.password) };
+    return url.origin + url.pathname;
+  });
+  return { endpoints: bare, ...section('auth', auth) };
+}
+
+function unescape(text: string): string {
+  return new URLSearchParams(`text=${text.replaceAll('+', '%2B').replaceAll('&', '%26')}`).get('text') ?? text;
+}
+
+function isMapping(value: unknown): value is Mapping {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,40 @@
+// The content of an endpoints unit (units.ts): the addresses of a Service's port, or of a pool with registries.
+
+import { z } from 'zod';
+
+export const upstreamProtocol = z.enum(['http1', 'http2', 'auto']);
+
+/** Live. Name: `endpoints/<namespace>/<service>/<port name or number>`. */
+export const endpointsContent = z.strictObject({
+  scheme: z.enum(['http', 'https']),
+  /** Absent = `http1`. */
+  protocol: upstreamProtocol.optional(),
+  /** The requests of one client address go to one of them, whatever the balancer. Absent = to any. */
+  affinity: z.literal('client').optional().meta({ since: 6 }),
+  /**
+   * The services of registries that feed it. The `servers` of an upstream are then only a fallback. While one is not `known`,
+   * a proxy keeps the addresses that it has from it.
+   */
+  discovery: z
+    .array(z.strictObject({ registry: z.string(), service: z.string(), known: z.boolean() }))
+    .optional()
+    .meta({ since: 14 }),
+  addresses: z.array(
+    z.strictObject({
+      ip: z.string(),
+      port: z.number().int(),
+      ready: z.boolean(),
+      terminating: z.boolean(),
+      /** Index in `discovery`. `scheme` and `protocol` do not apply to such an address. */
+      from: z.number().int().min(0).optional().meta({ since: 14 }),
+      /** An address of `discovery` uses TLS. */
+      secure: z.literal(true).optional().meta({ since: 14, protects: true }),
+      /** The name that resolved to `ip`. */
+      host: z.string().optional().meta({ since: 14 }),
+      /** Absent = 1. */
+      weight: z.number().int().min(1).optional().meta({ since: 14 }),
+      /** A user wrote the address into an EndpointSlice; see `servers` of an upstream. */
+      outside: z.literal(true).optional().meta({ since: 8, protects: true }),
+    }),
+  ),
+});

@@ -1,0 +1,28 @@
+// An operator that has not heard from a registry yet sends a pool without its instances. The proxy keeps those that it has
+// until the operator knows better, so that a restart during an outage of the registry empties no pool.
+
+import type { WireUnit } from '#proxy/contract/messages.ts';
+import { unitKinds } from '#proxy/contract/units.ts';
+
+const schema = unitKinds.endpoints.content;
+
+export function lacksInstances({ kind, content }: WireUnit): boolean {
+  if (kind !== 'endpoints' || typeof content !== 'object' || content === null || !('discovery' in content))
+    return false;
+  const { discovery } = content;
+  return Array.isArray(discovery) && discovery.some((each?: { readonly known?: unknown }) => each?.known === false);
+}
+
+/** The hash stays that of `offered`, so that the operator sends the unit again when it changes. */
+export function withKeptInstances(offered: WireUnit, running: WireUnit | undefined): WireUnit {
+  if (running === undefined) return offered;
+  const now = schema.safeParse(offered.content).data;
+  const before = schema.safeParse(running.content).data;
+  if (now === undefined || before === undefined) return offered;
+  const kept = before.addresses.filter(({ from }) => from !== undefined && now.discovery?.[from]?.known === false);
+  if (kept.length === 0) return offered;
+  // Weights were computed together, so they do not compare with those of another version.
+  const all = [...now.addresses, ...kept];
+  const addresses = now.addresses.length === 0 ? all : all.map(({ weight: _weight, ...address }) => address);
+  return { ...offered, content: { ...now, addresses } };
+}
