@@ -1482,6 +1482,11 @@ spec:
                                   description: Sends the host of the server URL instead of the client's `Host`.
                               description: Pool of servers to use instead of a pipeline. Set either `backend` or `backendPool`.
                               x-kubernetes-preserve-unknown-fields: true
+                            meshService:
+                              type: string
+                              minLength: 1
+                              maxLength: 63
+                              description: Service of a ServiceMesh in this namespace, to call instead of a pipeline.
                             clientMaxBodySize:
                               type: integer
                               description: Maximum request body size in bytes. 0 uses the limit of the server; a negative value disables the limit.

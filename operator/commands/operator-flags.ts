@@ -47,6 +47,7 @@ const taken = [
   '--ingress-public-port',
   '--knative',
   '--knative-class',
+  '--mesh',
   '--namespace',
   '--nginx-class',
   '--nginx-classless',

@@ -16,7 +16,6 @@ import { gatewayReferences } from '#operator/resources/gateway/references.ts';
 import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
-import { podKind } from '#operator/resources/pod.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { secretReferences } from '#operator/resources/secret-references.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
@@ -44,6 +43,7 @@ interface Reach {
   readonly namespace: readonly string[];
   readonly configMaps: boolean;
   readonly gatewayApi?: boolean;
+  readonly mesh?: boolean;
   readonly functionNamespaces?: readonly string[];
   readonly nginx?: NginxOptions | undefined;
   /** Absent or null: Knative Ingresses are not read. */
@@ -53,22 +53,29 @@ interface Reach {
 /** `named`: the namespaces that the user typed, which must exist. */
 export async function readCluster(
   client: ApiClient,
-  { namespace: namespaces, configMaps, gatewayApi = false, nginx, functionNamespaces = [], knativeClass = null }: Reach,
+  {
+    namespace: namespaces,
+    configMaps,
+    gatewayApi = false,
+    mesh = false,
+    nginx,
+    functionNamespaces = [],
+    knativeClass = null,
+  }: Reach,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
-  const listed = resourceKinds.filter((kind) => kind.fetch !== 'referenced' && kind !== podKind);
+  const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
   // Other namespaces only have the revisions of StatefulSets and DaemonSets.
   const withFunctions = functionNamespaces.filter((name) => namespaces.length === 0 || namespaces.includes(name));
   const read = await Promise.all(
     listed.flatMap((kind) => {
+      if (kind.feature === 'mesh' && !mesh) return [];
       if (kind.feature === 'knative' && knativeClass === null) return [];
       if ((kind.feature === 'gatewayAPI' || kind === namespaceKind) && !gatewayApi) return [];
       if (kind.feature !== 'functions') return [readKind(client, kind, namespaces)];
       return withFunctions.length === 0 ? [] : [readRevisions(client, kind, withFunctions)];
     }),
   );
-  const hasMesh = read.some(({ kept: some }) => some[0]?.raw.kind === 'ServiceMesh');
-  if (hasMesh) read.push(await readKind(client, podKind, namespaces));
   const leaving = namespaces.length === 0 ? await terminatingNamespaces(client) : new Set();
   // The operator no longer serves these.
   const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => !leaving.has(raw.namespace)));

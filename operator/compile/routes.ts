@@ -14,6 +14,7 @@ import type { CellKind, Reader } from './graph.ts';
 import { hostsOf } from './host-matches.ts';
 import { hostConflicts, precedenceOf } from './hosts.ts';
 import { objects, type Parsed } from './inputs.ts';
+import { meshBackend } from './mesh/ingress.ts';
 import { attach } from './listeners.ts';
 import {
   type GlobalFilterState,
@@ -168,11 +169,11 @@ function openContent(read: Reader, server: Server, rule: RuleSpec, open: boolean
   return content;
 }
 
-/** Names of the pipelines of a rule. Null if a path is refused or has a pool. */
+/** Names of the pipelines of a rule. Null if a path is refused or has another backend. */
 function backendsOf(rule: RuleSpec): ReadonlySet<string> | null {
   const known = backendsByRule.get(rule);
   if (known !== undefined) return known;
-  const named = rule.paths.every((path) => !path.refused && path.backendPool === undefined);
+  const named = rule.paths.every((path) => !path.refused && path.backend !== '');
   const names = named ? new Set(rule.paths.map(({ backend }) => backend)) : null;
   backendsByRule.set(rule, names);
   return names;
@@ -204,6 +205,9 @@ function backendOf(
   if (path.backendPool !== undefined) {
     const made = poolPipeline(read, path.backendPool, { source, imported, place, path: `${at}.backendPool` });
     return { ...made, pipeline: made.sound ? made.name : null };
+  }
+  if (path.meshService !== undefined) {
+    return { ...closed, ...meshBackend(read, path.meshService, { object: source.origin, path: `${at}.meshService` }) };
   }
   const { namespace } = source.origin;
   const state = pipelineState(read, namespace, path.backend);

@@ -17,6 +17,7 @@ const endpointSchema = z.object({
     .default({ ready: true, terminating: false }),
   nodeName: z.string().max(253).optional(),
   zone: z.string().max(253).optional(),
+  targetRef: z.object({ kind: z.string().default(''), name: z.string().default('') }).optional(),
 });
 
 const portSchema = z.object({
@@ -54,8 +55,8 @@ export const endpointSliceKind = {
 function trimmedEndpoints(endpoints: unknown): unknown {
   if (!Array.isArray(endpoints)) return [];
   return endpoints.filter(isObject).map((endpoint) => {
-    const { targetRef: _target, hints: _hints, hostname: _host, deprecatedTopology: _old, ...kept } = endpoint;
-    return kept;
+    const { targetRef, hints: _hints, hostname: _host, deprecatedTopology: _old, ...kept } = endpoint;
+    return isObject(targetRef) ? { ...kept, targetRef: { kind: targetRef['kind'], name: targetRef['name'] } } : kept;
   });
 }
 

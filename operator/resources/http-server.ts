@@ -67,6 +67,10 @@ const pathSchema = z
     backendPool: poolSchema
       .meta({ description: 'Pool of servers to use instead of a pipeline. Set either `backend` or `backendPool`.' })
       .optional(),
+    meshService: requiredText(
+      'Service of a ServiceMesh in this namespace, to call instead of a pipeline.',
+      63,
+    ).optional(),
     clientMaxBodySize: integer(
       'Maximum request body size in bytes. 0 uses the limit of the server; a negative value disables the limit.',
       -1 * bytes,

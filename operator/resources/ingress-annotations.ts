@@ -27,6 +27,8 @@ export interface IngressSettings {
   /** As written in the annotation; `` for the default. */
   readonly timeout: string;
   readonly sslRedirect: boolean;
+  /** The backends are services of the mesh. */
+  readonly mesh?: boolean;
   readonly accessLog?: AccessLogContent;
 }
 
@@ -116,6 +118,7 @@ export function readIngressAnnotations(
     const message = `is \`headerHash\` without a header, so \`roundRobin\` is used; set \`${ingressPrefix}proxy-header-hash-key\``;
     findings.push({ code: 'PoolSettingIgnored', path: at(`${ingressPrefix}proxy-load-balance`), message });
   }
+  if (settings.mesh === true) findings.push(...idleInMesh(annotations));
   if (nginx !== null && nginx.route.canary !== null) return { settings, closed, canary: true, findings };
   const canary = canaryAnnotation(annotations);
   // Other annotations of a canary do not matter, because it is not served.
@@ -123,6 +126,14 @@ export function readIngressAnnotations(
   if (foreign !== null) findings.push(foreign);
   findings.push(...allowHttpFindings(annotations, nginx));
   return { settings, closed: closed || foreign?.code === 'ForeignProtection', canary: canary !== null, findings };
+}
+
+function idleInMesh(annotations: Readonly<Record<string, string>>): Finding[] {
+  const message = 'has no effect, because the ServiceMesh says how its services are called; set it there';
+  return Object.keys(annotations)
+    .filter((name) => name.startsWith(`${ingressPrefix}proxy-`))
+    .toSorted()
+    .map((name) => ({ code: 'PoolSettingIgnored', path: at(name), message }));
 }
 
 /** Several annotations make up `accessLog`. */
@@ -157,6 +168,7 @@ const readers: Readonly<Record<string, (value: string) => Verdict>> = {
     return { settings, but: { code: 'LiteralPattern', why } };
   },
   'ssl-redirect': (value) => truth(value, (sslRedirect) => ({ settings: { sslRedirect } })),
+  mesh: (value) => truth(value, (mesh) => ({ settings: { mesh } })),
   ...accessLogAnnotations,
   ignore: () => inert,
   'ignore-foreign': (value) => truth(value, () => inert),

@@ -94,7 +94,10 @@ export function below(finding: Finding, place: FieldPath): Finding {
 function checkPath(path: RuleFields['paths'][number]): Finding[] {
   const found: Finding[] = [];
   const pool = path.backendPool;
-  if ((path.backend === '') === (pool === undefined)) {
+  if (path.meshService !== undefined) {
+    const message = `the path has both \`meshService\` and \`${pool === undefined ? 'backend' : 'backendPool'}\`; remove one of them`;
+    if (path.backend !== '' || pool !== undefined) found.push({ code: 'BackendMissing', path: [], message });
+  } else if ((path.backend === '') === (pool === undefined)) {
     const message =
       pool === undefined
         ? 'the path has no backend; set `backend` to the name of a pipeline, or set `backendPool`'

@@ -1,14 +1,9 @@
-// The operator's flags for the mesh in a cluster.
+// The operator's flag for adding sidecars to Pods.
 
 import { sidecarOptionsSchema, type SidecarOptions } from '#operator/admission/injection/options.ts';
-import { oneOf } from '#proxy/process/flags.ts';
 import { jsonField } from './json-field.ts';
 
 export const injectionFields = {
-  mesh: oneOf('true', 'false')
-    .transform((text) => text === 'true')
-    .prefault('false')
-    .describe('in a cluster: read ServiceMeshes and the labels of their Pods; a folder always has the mesh'),
   meshSidecar: jsonField(sidecarOptionsSchema, '{"image":"easegress:1","operator":"operator.example:9443"}').describe(
     'the sidecar that the webhook adds to Pods, as JSON; default: none is added',
   ),

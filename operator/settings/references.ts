@@ -8,6 +8,10 @@ export const referenceFields = {
     .transform((text) => text === 'true')
     .prefault('false')
     .describe('read the ConfigMaps of the cluster that filters refer to'),
+  mesh: oneOf('true', 'false')
+    .transform((text) => text === 'true')
+    .prefault('false')
+    .describe('in a cluster: read ServiceMeshes and the labels of their Pods; a folder always has the mesh'),
   gatewayApi: oneOf('true', 'false')
     .transform((text) => text === 'true')
     .prefault('false')

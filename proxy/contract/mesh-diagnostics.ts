@@ -13,4 +13,16 @@ export const meshDiagnostics = {
     cause: 'A ServiceMesh names a service that is not in the mesh, or calls one that does not admit the caller.',
     remedy: 'Correct the name, add the service, or add the caller to `allow` of the called service.',
   },
+  MeshBackendNotServed: {
+    severity: 'error',
+    title: 'Mesh service cannot be called',
+    cause: 'A path leads to a service that is not in the mesh of its namespace, or that has errors.',
+    remedy: 'Add the service to a ServiceMesh, or correct the name. Until then the path answers 503.',
+  },
+  SidecarMissing: {
+    severity: 'warning',
+    title: 'Pod has no sidecar',
+    cause: 'A ready Pod of a mesh service has no sidecar of that service, so it gets no calls of the mesh.',
+    remedy: 'Add the label `easegress.megaease.com/mesh-service`, and replace the Pod while an operator is running.',
+  },
 } as const;

@@ -90,7 +90,7 @@ describe('the Kubernetes source', () => {
       annotations: {},
       spec: {
         addressType: 'IPv4',
-        endpoints: [{ addresses: ['10.77.0.1'], conditions: {} }],
+        endpoints: [{ addresses: ['10.77.0.1'], conditions: {}, targetRef: { kind: 'Pod', name: 'web-1' } }],
         ports: [{ name: 'http', port: 80, protocol: 'TCP' }],
       },
     });

@@ -17,6 +17,7 @@ export function obstaclesOf(ingress: ReadIngress, survey: Survey): string[] {
     return ['it answers an ACME challenge; cert-manager writes such routes itself with its solver `gatewayHTTPRoute`'];
   }
   return [
+    ...(spec.settings.mesh === true ? ['a route of a Gateway cannot call services through the mesh'] : []),
     ...(spec.nginx === null ? [] : nginxObstacles(spec.nginx)),
     ...hosts.flatMap(([name]) => hostObstacles(ingress, name === anyHost ? 'any host' : name, survey.host(name))),
   ];

@@ -35,6 +35,7 @@ import { ingressOptions } from './options.ts';
 import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
 import { lostHosts, secretFindings } from './tls.ts';
 import { objects, type Parsed } from '../inputs.ts';
+import { meshBackend } from '../mesh/ingress.ts';
 import type { CompiledUnit } from '../result.ts';
 import { seniority } from '../tenancy/areas.ts';
 import { hostRefusal } from '../tenancy/hosts.ts';
@@ -197,13 +198,15 @@ function compileChallenges(read: Reader, parsed: Parsed<'Ingress'>, challenged: 
 
 function fallbackOf({ defaultBackend, closed }: IngressSpec, backends: Backends): PathContent | null {
   if (defaultBackend === null) return null;
-  return { ...openPath, pipeline: closed ? null : backends.pipelineOf(defaultBackend, 'spec.defaultBackend') };
+  return { ...openPath, pipeline: closed ? null : backends.routed(defaultBackend, 'spec.defaultBackend') };
 }
 
 interface Backends {
   readonly units: CompiledUnit[];
   readonly diagnostics: Diagnostic[];
   pipelineOf(backend: IngressBackend, path: string): string | null;
+  /** The same, but through the mesh if the Ingress asks for it. The solver of a challenge is never in the mesh. */
+  routed(backend: IngressBackend, path: string): string | null;
 }
 
 /** Paths with the same Service port share a pipeline. */
@@ -214,6 +217,13 @@ function createBackends(read: Reader, parsed: Parsed<'Ingress'>, keys: Set<strin
   return {
     units,
     diagnostics,
+    routed(backend, path) {
+      if (parsed.object?.spec.settings.mesh !== true || backend.kind !== 'service')
+        return this.pipelineOf(backend, path);
+      const made = meshBackend(read, backend.name, { object: parsed.source.origin, path: `${path}.service.name` });
+      diagnostics.push(...made.diagnostics);
+      return made.pipeline;
+    },
     pipelineOf(backend, path) {
       const id = backend.kind === 'service' ? `${backend.name} ${typeof backend.port} ${backend.port}` : '';
       const found = known.get(id);
@@ -233,7 +243,8 @@ function createBackends(read: Reader, parsed: Parsed<'Ingress'>, keys: Set<strin
 
 function pathContent(spec: IngressSpec, { rule, path }: HostPath, backends: Backends): PathContent {
   const at = `spec.rules[${rule.index}].http.paths[${path.index}].backend`;
-  const pipeline = spec.closed && !path.challenge ? null : backends.pipelineOf(path.backend, at);
+  const ordinary = (): string | null => (spec.closed ? null : backends.routed(path.backend, at));
+  const pipeline = path.challenge ? backends.pipelineOf(path.backend, at) : ordinary();
   return {
     ...openPath,
     pipeline,

@@ -66,6 +66,12 @@ export class NginxPipelines {
       this.report([diagnostic('InvalidAnnotation', this.source.origin, formatPath(nginxPath('auth-url')), message)]);
       return null;
     }
+    if (this.spec.settings.mesh === true) {
+      const message =
+        'the mesh cannot be combined with the class or annotations of ingress-nginx on this host; use an HTTPServer with `meshService`';
+      this.report([diagnostic('MeshBackendNotServed', this.source.origin, wanted.at, message)]);
+      return null;
+    }
     const targets = this.targetsOf(wanted);
     const needs = needsOf(route);
     const variables = needs.variables.map(

@@ -11,9 +11,9 @@ import type { CellKind, Reader } from '../graph.ts';
 import { find, serviceSlices } from '../inputs.ts';
 import { writtenBy } from '../tenancy/addresses.ts';
 import { canariesOf, meshService } from './claims.ts';
+import { podLabels } from './pods.ts';
 
 type Labels = Readonly<Record<string, string>>;
-type Endpoint = EndpointSliceSpec['endpoints'][number];
 
 /** A slice with one endpoint, whose port is that of its sidecar. */
 type Instance = EndpointSliceSpec & { readonly outside?: true; readonly labels: Labels };
@@ -38,7 +38,7 @@ export const membersCell: CellKind<Output> = {
     if (claim === null) return { units: [], diagnostics: [] };
     const canaries = canariesOf(read, namespace).flatMap(({ canary }) => (selects(canary, name) ? [canary] : []));
     const service = find(read, 'Service', namespace, subset)?.object?.spec;
-    const all = instancesOf(read, namespace, subset);
+    const all = instancesOf(read, namespace, name, subset);
     const addresses = (instances: readonly Instance[]): EndpointsContent['addresses'] =>
       addressesOf(instances, sidecarPort, service?.ipFamilies[0] ?? '');
     const unit = (listed: EndpointsContent['addresses'], canary?: MeshCanary) => {
@@ -57,24 +57,19 @@ export const membersCell: CellKind<Output> = {
 const incoming = { name: '', port: sidecarPorts.incoming, protocol: 'TCP', appProtocol: '' };
 const sidecarPort = { port: incoming, ports: [incoming] };
 
-function instancesOf(read: Reader, namespace: string, service: string): Instance[] {
-  const key = `${namespace}/${service}`;
-  const isWritten = writtenBy(read, key, find(read, 'Service', namespace, service)?.object?.spec);
+function instancesOf(read: Reader, namespace: string, service: string, subset: string): Instance[] {
+  const key = `${namespace}/${subset}`;
+  const isWritten = writtenBy(read, key, find(read, 'Service', namespace, subset)?.object?.spec);
   return [...(read.get(serviceSlices, key)?.entries() ?? [])].flatMap(([name, slice]) => {
     const ofSlice = find(read, 'EndpointSlice', namespace, name)?.object?.labels ?? {};
     const isAnnounced = Object.hasOwn(ofSlice, announcedInstanceLabel);
     const ports = [{ ...incoming, port: (isAnnounced ? slice.ports[0]?.port : undefined) ?? incoming.port }];
     const shared = { addressType: slice.addressType, ports, ...(isWritten(name) ? { outside: true as const } : {}) };
     return slice.endpoints.flatMap((endpoint) => {
-      const labels = isAnnounced ? ofSlice : podOf(read, namespace, endpoint);
+      const labels = isAnnounced ? ofSlice : podLabels(read, namespace, service, endpoint);
       return labels === null ? [] : [{ ...shared, endpoints: [endpoint], labels }];
     });
   });
-}
-
-/** The labels of the endpoint's Pod. Null if it is no instance of the mesh. */
-function podOf(_read: Reader, _namespace: string, _endpoint: Endpoint): Labels | null {
-  return {};
 }
 
 function belongsTo({ selector }: MeshCanary, { labels }: Instance): boolean {

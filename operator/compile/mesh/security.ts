@@ -1,7 +1,7 @@
 // What mutual TLS adds to the units of a mesh service. The receiver decides by the caller's certificate, so a caller that
 // avoids its own sidecar gains nothing.
 
-import { anonymousCaller, meshUpstreamTls, workloadId } from '#proxy/contract/mesh-identity.ts';
+import { anonymousCaller, gatewayId, meshUpstreamTls, workloadId } from '#proxy/contract/mesh-identity.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { ListenerContent, PathContent, UpstreamContent } from '#proxy/contract/units.ts';
 import { accountsOf, globalTenant, type MeshService } from '#operator/resources/service-mesh.ts';
@@ -37,7 +37,8 @@ export function incomingPaths(read: Reader, claim: ServiceClaim, { application, 
   const named = ({ from }: Grant) => from.flatMap((reference) => servicesNamed(read, reference, namespace));
   const tenant = servicesNamed(read, '*', namespace).filter((entry) => entry.tenant === service.tenant);
   const unlimited = idsOf([...tenant, ...service.allow.filter((grant) => !isLimited(grant)).flatMap(named)]);
-  const first = { ...open, callers: mode === 'permissive' ? [anonymousCaller, ...unlimited] : unlimited };
+  // The gateway only calls for routes in this namespace (ingress.ts).
+  const first = { ...open, callers: [...(mode === 'permissive' ? [anonymousCaller] : []), gatewayId, ...unlimited] };
   const limited = service.allow.filter((grant) => isLimited(grant) && named(grant).length > 0);
   if (limited.length === 0) return [first];
   const refused = { ...openPath, callers: idsOf(limited.flatMap(named)), pipeline: forbidden() };

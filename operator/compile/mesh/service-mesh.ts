@@ -12,6 +12,7 @@ import type { CellKind, Reader } from '../graph.ts';
 import { objects, type Parsed } from '../inputs.ts';
 import { canariesOf, meshService } from './claims.ts';
 import { admits, directoryCell, servicesNamed } from './directory.ts';
+import { missingSidecarCell } from './pods.ts';
 import { targetCell } from './target.ts';
 
 type Found = readonly [code: DiagnosticCode, field: string, message: string];
@@ -53,6 +54,8 @@ function* serviceFindings(checking: Checking, { name, tenant, calls = [], allow 
     return;
   }
   for (const { code, message } of read.get(targetCell, `${namespace}/${name}`).findings) yield [code, '', message];
+  const missing = read.get(missingSidecarCell, `${namespace}/${name}`);
+  if (missing !== null) yield ['SidecarMissing', '', missing];
   for (const [index, reference] of calls.entries()) {
     if (reference.endsWith('*')) continue;
     const [called] = servicesNamed(read, reference, namespace);

@@ -1,0 +1,27 @@
+// Mesh ingress: a path of an HTTPServer or Ingress leads to a service of the mesh. The gateway's proxies then use the same
+// pipeline as the sidecars of its callers. Only objects in the namespace of the service can do this, which is why every
+// sidecar admits the gateway.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Reader } from '../graph.ts';
+import type { Place } from '../references.ts';
+import { meshService } from './claims.ts';
+import { meshPipeline } from './target.ts';
+
+interface MeshBackend {
+  /** Null if the path answers 503. */
+  readonly pipeline: string | null;
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+export function meshBackend(read: Reader, name: string, { object, path }: Place): MeshBackend {
+  const { namespace } = object;
+  const pipeline = name.includes('/') ? null : meshPipeline(read, namespace, name);
+  if (pipeline !== null) return { pipeline, diagnostics: [] };
+  const holder = meshService(read, namespace, name)?.source.origin.name;
+  const message =
+    holder === undefined
+      ? `no ServiceMesh in namespace ${namespace} has the service ${name}; add it or correct the name, and in a cluster set the chart's \`mesh.enabled\``
+      : `the service ${name} of ServiceMesh ${namespace}/${holder} has errors; correct them`;
+  return { pipeline, diagnostics: [diagnostic('MeshBackendNotServed', object, path, message)] };
+}
