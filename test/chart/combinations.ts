@@ -40,6 +40,7 @@ export const combinations: Readonly<Record<string, Values>> = {
     tenancy: 'strict',
     references: { configMaps: true },
   },
+  'the mesh': { mesh: { enabled: true }, networkPolicy: { enabled: true } },
   'custom filters': { references: { configMaps: true }, customFilters: { enabled: true } },
   'the class of ingress-nginx': {
     nginxClass: {
