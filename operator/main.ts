@@ -13,6 +13,7 @@ import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import { openCluster } from './kubernetes/open-cluster.ts';
 import type { PushServer } from './publish/server.ts';
+import { registerAnnouncementMetrics } from './registries/announce/metrics.ts';
 import { registerRegistryMetrics } from './registries/metrics.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
 import { nginxOptionsOf } from './settings/ingress.ts';
@@ -25,6 +26,7 @@ import { watchDefaultCertificate } from './startup/default-certificate-watch.ts'
 import type { OperatorKit } from './startup/kit.ts';
 import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
+import { openAnnouncements } from './startup/open-announcements.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
 import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
 import { openFunctions } from './startup/open-functions.ts';
@@ -94,6 +96,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const { store, compiler: compiled } = control;
   await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });
   openPurges(settings, control, kit);
+  registerAnnouncementMetrics(metrics, run.use(openAnnouncements(control, kit)));
   openMonitoring(settings, fleet, parts);
   const consoleLink = await openOperatorConsole(settings, parts);
   run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }));

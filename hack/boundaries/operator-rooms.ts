@@ -113,6 +113,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   // Watches service registries, and announces Services in them.
   'operator/registries': {
     rooms: [
+      'operator/status/writing/event-body.ts',
       'proxy/upstream/resolver.ts',
       'operator/compile',
       'operator/kubernetes',

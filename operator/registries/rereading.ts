@@ -53,7 +53,7 @@ export class Rereading {
         fullReadAt = link.clock.now() + fullReadMs;
       }
       this.wake = new AbortController();
-      const due = [...watch.services.difference(current)];
+      const due = [...watch.services].filter((service) => !current.has(service));
       if (due.length === 0) await link.pause(Math.max(1, probeAt - link.clock.now()), this.wake.signal);
       else await this.read(due, reader);
     }

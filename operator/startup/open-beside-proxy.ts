@@ -7,6 +7,8 @@ import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts'
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
+import { soleLeadership } from '#operator/kubernetes/leadership.ts';
+import { registerAnnouncementMetrics } from '#operator/registries/announce/metrics.ts';
 import { registerRegistryMetrics } from '#operator/registries/metrics.ts';
 import { adminApiFields } from '#operator/settings/admin-api.ts';
 import { consoleSettingsSchema } from '#operator/settings/console.ts';
@@ -15,6 +17,7 @@ import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
 import { startControl, type Control } from './control.ts';
 import { registerPages } from './debug-pages.ts';
 import { prepareAdminApi } from './open-admin-api.ts';
+import { openAnnouncements } from './open-announcements.ts';
 import { announceConsole, openConsole } from './open-console.ts';
 import { functionsOfFolder, gatewayOf } from './open-functions.ts';
 import { folderSource } from './open-source.ts';
@@ -65,6 +68,9 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
   if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner')) {
     log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
   }
+  const announcements = run.use(
+    openAnnouncements(control, { client: null, cluster: null, leadership: soleLeadership, log }),
+  );
   const source = { control, portOffset, now: () => Date.now() };
   const web =
     options.console === null ? null : run.use(await openConsole(options.console, { source, cluster: null, log }));
@@ -80,6 +86,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       web?.register(admin, metrics);
       registerPages(admin, control);
       registerRegistryMetrics(metrics, control.registries);
+      registerAnnouncementMetrics(metrics, announcements);
       acceptLocalPurges(admin, control);
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),

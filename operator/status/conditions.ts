@@ -29,6 +29,8 @@ export const conditionTypes = {
   routed: type('Routed'),
   ready: type('Ready'),
   active: type('Active'),
+  // Only a ServiceRegistry that allows announcements has this.
+  announced: type('Announced'),
 } as const;
 
 export const conditionReasons = {

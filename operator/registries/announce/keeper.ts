@@ -124,7 +124,7 @@ function stepsBetween(present: ReadonlyMap<string, Announcement>, wanted: readon
   const missing = wanted.filter((each) => present.get(each.id)?.port !== each.port);
   const ids = new Set(wanted.map(({ id }) => id));
   const extra = Map.groupBy(
-    present.values().filter(({ id }) => !ids.has(id)),
+    [...present.values()].filter(({ id }) => !ids.has(id)),
     placeOf,
   );
   const steps: Step[] = [];

@@ -15,3 +15,8 @@ export const announceSettings = list(
   256,
   'Which namespaces may announce Services in this registry, and under which names. Empty allows none.',
 );
+
+export const announcerIdSetting = requiredText(
+  'Marks the entries that this object writes. It withdraws all others with the same mark. Default: its uid and its name.',
+  253,
+);

@@ -6,7 +6,7 @@ import { flag, integer, list, requiredText, text } from '#proxy/primitives/field
 import { sourced } from '#proxy/primitives/sourced-text.ts';
 import { defaultClassName } from '#operator/resources/class-name.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { announceSettings } from './announce-settings.ts';
+import { announcerIdSetting, announceSettings } from './announce-settings.ts';
 import { consulSettings, eurekaSettings, nacosSettings } from './http-settings.ts';
 import { etcdSettings, zookeeperSettings } from './key-value-settings.ts';
 
@@ -85,6 +85,7 @@ export const serviceRegistrySchema = z.strictObject({
   nacos: nacosSettings.meta(only('nacos')).prefault({}),
   zookeeper: zookeeperSettings.meta(only('zookeeper')).prefault({}),
   announce: announceSettings.default([]),
+  announcerId: announcerIdSetting.optional(),
 });
 
 export type ServiceRegistrySpec = z.infer<typeof serviceRegistrySchema>;

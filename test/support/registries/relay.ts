@@ -57,7 +57,7 @@ export async function startRelay(ports: readonly number[], tls?: TlsOptions): Pr
   };
   return {
     tls: tls !== undefined,
-    portOf: (port) => (servers.get(port)?.address() as AddressInfo).port,
+    portOf: (port) => (servers.get(port)?.address() as AddressInfo | undefined)?.port ?? 0,
     get made() {
       return made;
     },

@@ -1,0 +1,267 @@
+// Announces Services in registries, while this replica leads. It withdraws entries only when objects say so, never
+// because the operator stops or loses the lead.
+//
+//   store ─▶ plan ─▶ a keeper for each ServiceRegistry ─▶ its driver
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { Clock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { digest } from '#operator/compile/emit.ts';
+import type { Leadership } from '#operator/kubernetes/leadership.ts';
+import type { Announcement, Announcer, RegistryError } from '#operator/registries/driver.ts';
+import type { Access, Registries } from '#operator/registries/registries.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { ServiceRegistrySpec } from '#operator/resources/registry/service-registry.ts';
+import type { ObjectEvent } from '#operator/sources/object-event.ts';
+import type { Store } from '#operator/store/store.ts';
+import { AnnouncementKeeper } from './keeper.ts';
+import { emptyPlan, planOf, type Plan, type ServiceProblem } from './plan.ts';
+import { identified, registriesOf } from './wanted.ts';
+
+export interface AnnouncementsKit {
+  readonly store: Store;
+  readonly leadership: Leadership;
+  readonly log: Log;
+  readonly clock: Clock;
+  /** The ServiceRegistries of our class that can be used. The entries in all others stay as they are. */
+  readonly registries: Pick<Registries, 'accesses' | 'onAccess'>;
+  readonly announcerOf: (spec: ServiceRegistrySpec) => Promise<Announcer>;
+  /** Tells a ServiceRegistry from one of the same name in another cluster. Empty for files. */
+  readonly uidOf: (key: string) => string;
+  /** The result of `outcomeOf` may have changed. */
+  readonly onOutcome: (key: string) => void;
+  /** Called once for each new problem. */
+  readonly onProblem?: (problem: ServiceProblem) => void;
+}
+
+/** For the condition `Announced`. */
+export interface Outcome {
+  readonly ok: boolean;
+  readonly reason: string;
+  readonly message: string;
+}
+
+interface Kept {
+  readonly access: Access;
+  readonly owner: string;
+  keeper: AnnouncementKeeper | null;
+  wanted: readonly Announcement[];
+  /** Undefined before the first attempt. */
+  failure: RegistryError | null | undefined;
+}
+
+const holdOffMs = 100;
+/** How long we try to withdraw the entries of a deleted ServiceRegistry. */
+const withdrawMs = 600_000;
+
+export class Announcements implements AsyncDisposable {
+  private readonly kit: AnnouncementsKit;
+  private readonly kept = new Map<string, Kept>();
+  /** Keepers that only withdraw, by owner and place, with the function that ends each. */
+  private readonly leaving = new Map<string, () => void>();
+  private readonly closing = new Set<Promise<unknown>>();
+  private readonly stops: readonly (() => void)[];
+  private plan: Plan = emptyPlan;
+  private cancelUpdate: (() => void) | null = null;
+
+  constructor(kit: AnnouncementsKit) {
+    this.kit = kit;
+    this.stops = [
+      kit.store.onChange((events) => {
+        if (events.some((event) => this.matters(event))) this.schedule();
+      }),
+      kit.registries.onAccess(() => this.schedule()),
+      kit.leadership.onChange((leading) => (leading ? this.schedule() : this.stop())),
+    ];
+    this.schedule();
+  }
+
+  /** Null if the registry has nothing to do with announcements, or this replica does not know yet. */
+  outcomeOf(key: string): Outcome | null {
+    const { failure, access, wanted = [] } = this.kept.get(key) ?? {};
+    const [problem, ...more] = this.plan.problems.filter(({ registry }) => registry === key);
+    if (access === undefined || (access.spec.announce.length === 0 && problem === undefined)) return null;
+    if (failure && access.spec.announce.length > 0)
+      return { ok: false, reason: failure.reason, message: failure.message };
+    if (problem !== undefined) {
+      const { service, reason, message } = problem;
+      const others = more.length === 0 ? '' : ` (and ${more.length} more)`;
+      return { ok: false, reason, message: `Service ${service.namespace}/${service.name}: ${message}${others}` };
+    }
+    const message = wanted.length === 0 ? 'no Service has an instance to announce' : '';
+    return failure === undefined ? null : { ok: true, reason: 'Announced', message };
+  }
+
+  /** For each ServiceRegistry that allows announcements. */
+  counts(): {
+    readonly registry: string;
+    readonly wanted: number;
+    readonly written: number;
+    readonly refused: number;
+  }[] {
+    return [...this.kept].flatMap(([key, { access, wanted, keeper }]) => {
+      const refused = this.plan.problems.filter(({ registry }) => registry === key).length;
+      return access.spec.announce.length === 0
+        ? []
+        : { registry: nameOf(key), wanted: wanted.length, written: keeper?.size ?? 0, refused };
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const stop of this.stops) stop();
+    this.cancelUpdate?.();
+    this.stop();
+    await Promise.all(this.closing);
+  }
+
+  private matters(event: ObjectEvent): boolean {
+    if (event.type !== 'upsert' && event.type !== 'delete') return event.type !== 'diagnostics';
+    const { kind, namespace } = event.type === 'upsert' ? event.object : event.key;
+    if (kind === 'Service' && event.type === 'upsert' && registriesOf(event.object).length > 0) return true;
+    if (kind === 'Service' || kind === 'EndpointSlice') return this.plan.namespaces.has(namespace);
+    return kind === 'ServiceRegistry';
+  }
+
+  private schedule(): void {
+    this.cancelUpdate ??= this.kit.clock.timer(holdOffMs, () => {
+      this.cancelUpdate = null;
+      // Before the initial sync, every Service would look deleted.
+      if (this.kit.leadership.leading && this.kit.store.synced) this.update();
+    });
+  }
+
+  private update(): void {
+    const { store, log, onProblem, onOutcome } = this.kit;
+    const { accesses } = this.kit.registries;
+    for (const key of new Set([...this.kept.keys(), ...accesses.keys()])) this.track(key);
+    const told = new Set(this.plan.problems.map(textOf));
+    this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan);
+    for (const problem of this.plan.problems.filter((each) => !told.has(textOf(each)))) {
+      const { service, registry, reason, message: detail } = problem;
+      log.warn(
+        { object: `Service ${service.namespace}/${service.name}`, registry: nameOf(registry), reason, detail },
+        'cannot announce Service',
+      );
+      onProblem?.(problem);
+    }
+    for (const [key, kept] of this.kept) {
+      if (!accesses.has(key)) continue;
+      const instances = (this.plan.instances.get(key) ?? []).map((each) => identified(each, kept.owner));
+      const wanted = [...new Map(instances.map((each) => [each.id, each])).values()];
+      if (kept.failure === undefined && kept.keeper === null)
+        kept.keeper = this.keeperOf(kept, wanted, (failure) => this.ended(key, kept, failure));
+      else if (!sameValue(wanted, kept.wanted)) kept.keeper?.want(wanted);
+      kept.wanted = wanted;
+      onOutcome(key);
+    }
+  }
+
+  /** Follows the creation, change or deletion of a ServiceRegistry. */
+  private track(key: string): void {
+    const { store, registries, uidOf, onOutcome } = this.kit;
+    const former = this.kept.get(key);
+    const access = registries.accesses.get(key);
+    if (former !== undefined && former.access === access && store.get(key) !== undefined) return;
+    if (former !== undefined) {
+      this.close(former.keeper);
+      former.keeper = null;
+      former.failure = undefined;
+    }
+    if (store.get(key) === undefined) {
+      if (former !== undefined) this.withdraw(key, former);
+      this.kept.delete(key);
+      onOutcome(key);
+    } else if (access !== undefined) {
+      const owner = digest(access.spec.announcerId ?? [uidOf(key), key]);
+      const next: Kept = { access, owner, keeper: null, wanted: [], failure: undefined };
+      if (former !== undefined && placeOf(former) !== placeOf(next)) this.withdraw(key, former);
+      this.leaving.get(placeOf(next))?.();
+      this.kept.set(key, next);
+    }
+  }
+
+  private ended(key: string, kept: Kept, failure: RegistryError | null): void {
+    const isNew = failure?.reason !== kept.failure?.reason;
+    const isUsed = kept.access.spec.announce.length > 0;
+    kept.failure = failure;
+    if (failure !== null && isNew && isUsed) {
+      const fields = { registry: nameOf(key), reason: failure.reason, detail: failure.message };
+      this.kit.log.warn(fields, 'cannot write announcements to registry');
+    }
+    // A registry without rules is only checked for entries that earlier rules have left.
+    if (!isUsed && failure?.reason !== 'Unreachable') {
+      this.close(kept.keeper);
+      kept.keeper = null;
+    }
+    this.kit.onOutcome(key);
+  }
+
+  private withdraw(key: string, former: Kept): void {
+    if (former.access.spec.announce.length === 0) return;
+    const place = placeOf(former);
+    const end = (): void => {
+      cancel();
+      this.close(keeper);
+      this.leaving.delete(place);
+    };
+    const keeper = this.keeperOf(former, [], (failure) => {
+      if (failure === null) end();
+    });
+    const cancel = this.kit.clock.timer(withdrawMs, () => {
+      this.kit.log.error({ registry: nameOf(key) }, 'cannot withdraw announcements; delete them in the registry');
+      end();
+    });
+    this.leaving.get(place)?.();
+    this.leaving.set(place, end);
+  }
+
+  private keeperOf(
+    { access, owner }: Kept,
+    wanted: readonly Announcement[],
+    onRound: (failure: RegistryError | null) => void,
+  ): AnnouncementKeeper {
+    const { announcerOf, leadership, clock } = this.kit;
+    const announcer = (): Promise<Announcer> => announcerOf(access.spec);
+    return new AnnouncementKeeper(
+      { ...access, owner, clock, announcer, mayWrite: () => leadership.mayWrite(), onRound },
+      wanted,
+    );
+  }
+
+  private stop(): void {
+    for (const end of this.leaving.values()) end();
+    for (const { keeper } of this.kept.values()) this.close(keeper);
+    this.kept.clear();
+    this.plan = emptyPlan;
+  }
+
+  private close(keeper: AnnouncementKeeper | null): void {
+    if (keeper === null) return;
+    const closed: Promise<unknown> = keeper[Symbol.asyncDispose]().then(() => this.closing.delete(closed));
+    this.closing.add(closed);
+  }
+}
+
+/**
+ * Where entries are. Endpoints are left out, because other endpoints usually lead to the same registry, and withdrawing
+ * there would empty the services.
+ */
+function placeOf({ access: { spec }, owner }: Pick<Kept, 'access' | 'owner'>): string {
+  const { datacenter, namespace } = spec.consul;
+  const parts = {
+    consul: [datacenter, namespace],
+    etcd: spec.etcd.prefix.replace(/\/$/, ''),
+    eureka: '',
+    nacos: [spec.nacos.namespace, spec.nacos.group],
+    zookeeper: spec.zookeeper.prefix.split('/').filter(Boolean),
+  };
+  return JSON.stringify([owner, spec.type, parts[spec.type]]);
+}
+
+function textOf({ service, registry, message }: ServiceProblem): string {
+  return `${keyOf(service)} ${registry} ${message}`;
+}
+
+function nameOf(key: string): string {
+  return key.slice(key.indexOf('/') + 1);
+}
