@@ -210,6 +210,11 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   description: Which namespaces may announce Services in this registry, and under which names. Empty allows none.
                   x-kubernetes-list-type: atomic
+                announcerId:
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                  description: 'Marks the entries that this object writes. It withdraws all others with the same mark. Default: its uid and its name.'
               required:
                 - type
                 - endpoints
