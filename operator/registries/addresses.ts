@@ -28,7 +28,9 @@ export class AddressBook implements Disposable {
   /** Host name → the services that list it. */
   private readonly users = new Map<string, Set<string>>();
   private readonly resolved = new Map<string, readonly string[]>();
+  /** Services for which `addressesOf` has had a result, with the number of their unusable instances. */
   private readonly unusable = new Map<string, number>();
+  private warnedAt = Number.NEGATIVE_INFINITY;
   private namesChanged = false;
 
   constructor(options: AddressBookOptions) {
@@ -59,7 +61,7 @@ export class AddressBook implements Disposable {
     const now = namesIn(instances ?? []);
     if (instances === null) this.instances.delete(service);
     else this.instances.set(service, instances);
-    this.unusable.delete(service);
+    if (instances === null) this.unusable.delete(service);
     for (const name of now) this.users.set(name, (this.users.get(name) ?? new Set()).add(service));
     for (const name of before) {
       if (now.has(name)) continue;
@@ -77,7 +79,7 @@ export class AddressBook implements Disposable {
     return this.instances.has(service);
   }
 
-  /** Null while nothing can be said: the service is unknown, or none of its instances is usable. */
+  /** Null if the service is unknown, its first names are still being resolved, or none of its instances is usable. */
   addressesOf(service: string): readonly DiscoveredAddress[] | null {
     const instances = this.instances.get(service);
     if (instances === undefined) return null;
@@ -86,18 +88,21 @@ export class AddressBook implements Disposable {
     for (const { address, port, scheme, weight = 0, tags = [] } of instances) {
       const isName = isIP(address) === 0;
       const ips = isName ? this.resolved.get(address) : [address];
+      // A part of the first list would replace the whole one that proxies have.
+      if (ips === undefined && !this.unusable.has(service)) return null;
       const allowed = ips?.filter(this.options.allows);
       if (allowed?.length === 0) unusable++;
       for (const ip of allowed ?? []) {
         addresses.push({ ip, ...(isName && { host: address }), port, secure: scheme === 'https', weight, tags });
       }
     }
-    if (unusable > 0 && this.unusable.size === 0) {
+    const now = this.options.clock.now();
+    if (unusable > (this.unusable.get(service) ?? 0) && now - this.warnedAt >= 60_000) {
+      this.warnedAt = now;
       const fields = { service, instances: unusable };
       this.options.log.warn(fields, 'ignoring instances whose name does not resolve or whose address is not allowed');
     }
-    if (unusable === 0) this.unusable.delete(service);
-    else this.unusable.set(service, unusable);
+    this.unusable.set(service, unusable);
     return addresses.length === 0 && instances.length > 0 ? null : addresses.slice(0, mostInstances);
   }
 

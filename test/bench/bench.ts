@@ -23,6 +23,7 @@ import { measureMemory } from './memory.ts';
 import { measureObserver } from './observer.ts';
 import { startOrigin, type Origin } from './origin.ts';
 import type { Peer } from './peers/peer.ts';
+import { measureRegistries } from './registries.ts';
 import { measureRest } from './rest.ts';
 import { rows, type Row } from './rows.ts';
 import { measureScrape } from './scrape.ts';
@@ -56,6 +57,7 @@ const ownTables: Readonly<Record<string, (dir: string) => Promise<{ text: string
   tracing: () => measureTracing(short ? looseFactor : 1),
   // The browser's library is large, so only this row loads it.
   console: async () => (await import('./console.ts')).measureConsole(short ? looseFactor : 1),
+  registries: (dir) => measureRegistries(dir, short ? looseFactor : 1),
   scrape: (dir) => measureScrape(dir, short ? 1 : rounds, short ? looseFactor : 1),
 };
 const further = ['idle', 'rest', 'memory', 'lookup', 'kafka', 'filters', ...Object.keys(ownTables)];

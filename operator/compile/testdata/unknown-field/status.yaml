@@ -7,4 +7,6 @@ HTTPServer/default/web:
 Pipeline/default/api:
   conditions: Accepted, ResolvedRefs, Programmed
   findings:
-    - 'warning NotYetActive spec.filters[0].pools[0].serverTags: `serverTags` is not supported yet and has no effect'
+    - >-
+      warning PoolSettingIgnored spec.filters[0].pools[0].serverTags: `serverTags` has no effect without a registry;
+      set `serviceRegistry`

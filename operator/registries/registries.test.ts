@@ -1,0 +1,223 @@
+// From objects to endpoints units, with a scripted registry and a clock that the test moves.
+
+import { setImmediate as turn } from 'node:timers/promises';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { logTo } from '#proxy/process/log.ts';
+import { createMetrics } from '#proxy/process/metrics.ts';
+import { type CompilerOptions, createCompiler } from '#operator/compile/compile.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { registryPolicyOf } from '#operator/settings/registries.ts';
+import { createStatusTable } from '#operator/status/status.ts';
+import { createStore } from '#operator/store/store.ts';
+import { FakeClock } from '#test/support/fake-clock.ts';
+import { rawObject } from '#test/support/objects.ts';
+import { type Driver, type Instance, RegistryError, type Watch } from './driver.ts';
+import type { Link } from './link.ts';
+import { registerRegistryMetrics } from './metrics.ts';
+import { Registries } from './registries.ts';
+
+const registry = (spec = {}, change = {}): RawObject =>
+  rawObject('ServiceRegistry', 'r', { type: 'consul', endpoints: ['registry.test:8500'], ...spec }, change);
+const pool = (name: string, fields = {}): RawObject =>
+  rawObject('Pipeline', name, {
+    filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ serviceRegistry: 'r', serviceName: name, ...fields }] }],
+  });
+const at = (...addresses: string[]): Instance[] => addresses.map((address) => ({ id: address, address, port: 80 }));
+
+async function start(objects: readonly RawObject[], listed: Record<string, Instance[]>, options?: CompilerOptions) {
+  const [clock, store, compiler, log] = [new FakeClock(), createStore(), createCompiler(options), logTo(() => {})];
+  const sessions: { link: Link; watch: Watch; fail: (error: unknown) => void }[] = [];
+  const driver: Driver = {
+    watch(link, watch) {
+      const { promise, reject } = Promise.withResolvers<void>();
+      sessions.push({ link, watch, fail: reject });
+      const report = (): void => watch.services.forEach((service) => watch.report(service, listed[service] ?? []));
+      watch.onServices(report);
+      report();
+      return promise;
+    },
+    read: (_, service) => Promise.resolve(listed[service] ?? []),
+    announcer: { list: () => Promise.resolve([]), put: () => Promise.resolve(), remove: () => Promise.resolve() },
+  };
+  const names: Record<string, string[] | Promise<string[]>> = { 'a.test': ['10.0.1.1'] };
+  const registries = new Registries({
+    drivers: { consul: () => Promise.resolve(driver) },
+    policy: registryPolicyOf({ restrictUpstreams: true, allowUpstreams: [] }, {}),
+    lookup: (name) => Promise.resolve(names[name] ?? []),
+    refresh: (stale) => void statuses.update({ stale }),
+    store,
+    clock,
+    log,
+  });
+  onTestFinished(() => registries[Symbol.asyncDispose]());
+  const statuses = createStatusTable(() => 0, undefined, registries);
+  const changed: string[] = [];
+  store.onChange(() => {
+    const changes = store.takeChanges();
+    const delta = compiler.update(changes);
+    changed.push(...delta.upserts.map(({ unit }) => unit.name));
+    registries.compiled(delta);
+    statuses.update({ objects: changes, delta });
+  });
+  const pass = async (ms = 0): Promise<void> => {
+    for (const step of [0, ms, 20, 20]) await turn().then(() => clock.advance(step));
+  };
+  const apply = (...some: readonly RawObject[]): Promise<void> => {
+    store.apply(some.map((object) => ({ type: 'upsert', object })));
+    return pass();
+  };
+  const content = (service: string) =>
+    [...compiler.units().values()]
+      .flatMap(({ unit }) => (unit.kind === 'endpoints' ? [unit.content] : []))
+      .find(({ discovery }) => discovery?.[0]?.service === service);
+  const metrics = createMetrics(log);
+  registerRegistryMetrics(metrics, registries);
+  await apply(...objects);
+  return {
+    ...{ sessions, names, changed, store, registries, metrics, pass, apply, content },
+    ips: (service: string) => content(service)?.addresses.map(({ ip }) => ip),
+    push: (service: string, instances: Instance[]) => sessions.at(-1)?.watch.report(service, instances),
+    reasons: () => statuses.all.get('ServiceRegistry/default/r')?.conditions.map(({ reason }) => reason),
+  };
+}
+
+describe('pools with a registry', () => {
+  it('change one unit when one service changes (D5)', async () => {
+    const services = Array.from({ length: 50 }, (_, n) => `s${n}`);
+    const listed = Object.fromEntries(services.map((name) => [name, at('10.0.0.1')]));
+    const world = await start([registry(), ...services.map((name) => pool(name))], listed);
+    expect(world.reasons()).toEqual(['Accepted', 'ResolvedRefs', 'Live']);
+    world.changed.length = 0;
+    for (const name of services) world.push(name, name === 's7' ? at('10.0.0.2', '10.0.0.1') : at('10.0.0.1'));
+    await world.pass();
+    expect(world.changed).toEqual([expect.stringContaining('endpoints/default/r/s7/')]);
+    expect(world.ips('s7')).toEqual(['10.0.0.1', '10.0.0.2']);
+  });
+
+  it('keep their instances unless a second read confirms the loss', async () => {
+    const listed = { a: at('10.0.0.1') };
+    const world = await start([registry(), pool('a')], listed);
+    world.push('a', []);
+    await world.pass(250);
+    expect(world.ips('a')).toEqual(['10.0.0.1']);
+    listed.a = [];
+    world.push('a', []);
+    await world.pass(250);
+    expect(world.content('a')).toMatchObject({ addresses: [], discovery: [{ known: true }] });
+  });
+
+  it('keep their instances for 90 s if the registry comes back empty', async () => {
+    const listed = { a: at('10.0.0.1') };
+    const world = await start([registry(), pool('a')], listed);
+    listed.a = [];
+    world.sessions[0]?.fail(new RegistryError('Unreachable', 'down'));
+    await world.pass(100);
+    await world.pass(80_000);
+    expect([world.ips('a'), world.reasons()?.at(-1)]).toEqual([['10.0.0.1'], 'InstancesMissing']);
+    await world.pass(10_000);
+    expect([world.ips('a'), world.reasons()?.at(-1)]).toEqual([[], 'Live']);
+  });
+
+  it('do not tell proxies that a service is empty when the registry is empty at the start', async () => {
+    const world = await start([registry(), pool('a')], {});
+    expect(world.content('a')?.discovery).toMatchObject([{ known: false }]);
+    await world.pass(90_000);
+    expect(world.content('a')?.discovery).toMatchObject([{ known: true }]);
+  });
+
+  it('leave out and count addresses that are invalid, unresolved or refused, and are not emptied by them', async () => {
+    const bad = [
+      ...at('127.0.0.1', '0.0.0.0', 'a b', 'x\r\n.test', '127.1', 'gone.test'),
+      { ...at('10.0.0.9')[0], port: 0 },
+    ];
+    const world = await start([registry(), pool('a')], {
+      a: [...at('10.0.0.1', '[FD00:0::1]'), ...(bad as Instance[])],
+    });
+    expect(world.ips('a')).toEqual(['10.0.0.1', 'fd00::1']);
+    expect(await world.metrics.render()).toContain('easegress_registry_instances_ignored{registry="default/r"} 7');
+    world.push('a', at('127.0.0.1'));
+    await world.pass(250);
+    expect(world.ips('a')).toEqual(['10.0.0.1', 'fd00::1']);
+  });
+
+  it('follow the address of a host name, and keep it while DNS fails', async () => {
+    const world = await start([registry(), pool('a')], { a: at('a.test') });
+    expect(world.content('a')?.addresses).toMatchObject([{ ip: '10.0.1.1', host: 'a.test' }]);
+    for (const answer of [['10.0.1.2'], []]) {
+      world.names['a.test'] = answer;
+      await world.pass(10_000);
+      expect(world.ips('a')).toEqual(['10.0.1.2']);
+    }
+  });
+
+  it('get their first list only when all of its names are resolved', async () => {
+    const slow = Promise.withResolvers<string[]>();
+    const world = await start([registry()], { a: at('a.test', 'slow.test') });
+    world.names['slow.test'] = slow.promise;
+    await world.apply(pool('a'));
+    expect(world.content('a')?.discovery).toMatchObject([{ known: false }]);
+    slow.resolve(['10.0.1.3']);
+    await world.pass();
+    expect(world.ips('a')).toEqual(['10.0.1.1', '10.0.1.3']);
+  });
+
+  it.each(['a b', '50%', 'g@@a/b:c', 'größe', 'x'.repeat(255)])('may name the service %s', async (name) => {
+    const world = await start([registry(), pool('a', { serviceName: name })], { [name]: at('10.0.0.1') });
+    expect(world.ips(name)).toEqual(['10.0.0.1']);
+  });
+
+  it('are forgotten with their objects', async () => {
+    const objects = [registry(), pool('a')];
+    const world = await start(objects, { a: at('10.0.0.1') });
+    world.store.apply(objects.map((key) => ({ type: 'delete', key })));
+    await world.pass();
+    expect([world.store.list(), world.registries.followed.size]).toEqual([[], 0]);
+    expect(world.sessions[0]?.link.signal.aborted).toBe(true);
+  });
+});
+
+describe('a ServiceRegistry', () => {
+  it('takes a changed Secret, and keeps its instances while the Secret or the object is broken (D6)', async () => {
+    const secret = (stringData: object): RawObject => rawObject('Secret', 's', { stringData });
+    const auth = { token: { valueFrom: { secretKeyRef: { name: 's', key: 'token' } } } };
+    const world = await start([registry({ auth }), secret({ token: 'one\n' }), pool('a')], { a: at('10.0.0.1') });
+    await world.apply(secret({ token: 'two' }));
+    expect(world.sessions.map(({ link }) => link.credentials.token)).toEqual(['one', 'two']);
+    await world.apply(secret({}));
+    expect([world.ips('a'), world.reasons()]).toEqual([['10.0.0.1'], ['Accepted', 'ValueNotFound', 'Refused']]);
+    await world.apply(registry({ endpoints: [] }));
+    expect([world.ips('a'), world.reasons()?.[0]]).toEqual([['10.0.0.1'], 'InvalidField']);
+  });
+
+  it('of another class is not used', async () => {
+    const world = await start([registry({ className: 'other' }), pool('a')], { a: at('10.0.0.1') });
+    expect([world.sessions, world.content('a')]).toEqual([[], undefined]);
+  });
+
+  it('leads into the cluster with strict tenancy only from the namespace of the operator, and by a grant', async () => {
+    const strict = { portMode: 'files', tenancy: 'strict', registriesHome: 'system' } as const;
+    const objects = [
+      registry(),
+      registry({}, { namespace: 'system' }),
+      pool('a'),
+      pool('b', { serviceRegistry: 'system/r' }),
+    ];
+    const world = await start(objects, { a: at('10.0.0.1'), b: at('10.0.0.2') }, strict);
+    const allows = [...world.registries.accesses].map(([key, access]) => [key, access.allows('10.0.0.5')]);
+    expect(Object.fromEntries(allows)).toEqual({
+      'ServiceRegistry/default/r': false,
+      'ServiceRegistry/system/r': true,
+    });
+    expect(world.content('a')?.addresses).toMatchObject([{ outside: true }]);
+    expect(world.content('b')).toBeUndefined();
+    const group = 'easegress.megaease.com';
+    const grant = {
+      from: [{ group, kind: 'Pipeline', namespace: 'default' }],
+      to: [{ group, kind: 'ServiceRegistry' }],
+    };
+    await world.apply(rawObject('ReferenceGrant', 'g', grant, { namespace: 'system' }));
+    expect(world.content('b')?.addresses).toEqual([
+      { ip: '10.0.0.2', port: 80, ready: true, terminating: false, from: 0 },
+    ]);
+  });
+});

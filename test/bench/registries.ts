@@ -1,0 +1,95 @@
+// 2,000 services with 5 instances each in a real etcd, and a pool for each of them: the first sync, the memory that it adds
+// to the operator, and the time from a change in etcd to its answer from a proxy.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { get } from '#test/support/answers.ts';
+import { startEchoUpstream } from '#test/support/echo-upstream.ts';
+import { measuredOn } from '#test/support/figures.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { type EtcdServer, startEtcd } from '#test/support/registries/etcd-server.ts';
+import { cpuMicros, residentMb, startPinned } from './processes.ts';
+
+const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
+const services = Array.from({ length: 2000 }, (_, n) => `s${n}`);
+const ids = [1, 2, 3, 4, 5];
+
+/** `slack` multiplies the bars for times, for a machine that is not quiet. */
+export async function measureRegistries(dir: string, slack: number): Promise<{ text: string; passed: boolean }> {
+  await using etcd = await startEtcd();
+  await using first = await startEchoUpstream('first');
+  await using second = await startEchoUpstream('second');
+  await fill(etcd, first.port);
+  const [port, push, admin] = [await reservePort(), await reservePort(), await reservePort()];
+  const [files, state] = [path.join(dir, 'registry-files'), path.join(dir, 'registry-state')];
+  mkdirSync(files);
+  const pools = services.map((name) =>
+    pipeline(name, [{ name: 'proxy', kind: 'Proxy', pools: [{ serviceRegistry: 'etcd', serviceName: name }] }]),
+  );
+  const rules = Array.from({ length: services.length / 100 }, (_, n) => ({
+    paths: services.slice(n * 100, n * 100 + 100).map((name) => route(`/${name}/`, name)),
+  }));
+  writeFileSync(path.join(files, 'pools.yaml'), manifest(server('web', port, [], { rules }), ...pools));
+  const start = (flags: readonly string[], at: number) =>
+    startPinned([process.execPath, cli, ...flags], '0-1023', at, path.join(dir, 'registries.log'));
+  const own = [`--files=${files}`, `--state-dir=${state}`, `--listen=127.0.0.1:${push}`, `--admin=127.0.0.1:${admin}`];
+  await using operator = await start(['operator', ...own], push);
+  const trust = [`--operator=127.0.0.1:${push}`, `--ca-file=${state}/ca.pem`, `--token-file=${state}/token`];
+  await using _proxy = await start(['proxy', ...trust, '--admin=127.0.0.1:0', '--threads=1', '--grace=0s'], port);
+  await sleep(2000);
+  const before = { memory: residentMb(operator.pid), cpu: cpuMicros(operator.pid) };
+
+  const answers = async (service: string, name: string): Promise<boolean> =>
+    (await get(port, `/${service}/`)).body.includes(`"${name}"`);
+  const spec = { type: 'etcd', endpoints: [`127.0.0.1:${etcd.ports[0]}`] };
+  writeFileSync(path.join(files, 'etcd.yaml'), manifest(object('ServiceRegistry', 'etcd', spec)));
+  const syncMs = await timeUntil(async () => (await answers('s0', 'first')) && answers('s999', 'first'));
+  const cpuMs = (cpuMicros(operator.pid) - before.cpu) / 1000;
+  for (const name of services) if (!(await answers(name, 'first'))) throw new Error(`${name} has no instances`);
+  const memory = residentMb(operator.pid);
+  let changeMs = 0;
+  for (const name of services.slice(0, 10)) {
+    const written = etcd.put(name, { id: '1', address: '127.0.0.1', port: second.port });
+    changeMs = Math.max(changeMs, await timeUntil(() => written.then(() => answers(name, 'second'))));
+  }
+  const rows: readonly (readonly [title: string, value: number, unit: string, bar?: number])[] = [
+    ['first sync, until a proxy uses the instances', syncMs, 'ms', 5000 * slack],
+    ['CPU time of the operator for it', cpuMs, 'ms'],
+    ['resident memory that it adds to the operator', memory - before.memory, 'MB', 150],
+    ['resident memory of the operator, with its 2,000 pipelines', memory, 'MB'],
+    ['one change, the slowest of ten', changeMs, 'ms', 1000 * slack],
+  ];
+  const lines = rows.map(([title, value, unit, bar]) => {
+    const verdict = bar === undefined ? '' : value < bar ? 'PASS' : 'FAIL';
+    return `| ${title} | ${bar === undefined ? '' : `< ${bar} ${unit}`} | ${Math.round(value)} ${unit} | ${verdict} |`;
+  });
+  const text = [measuredOn(), '', '| registries | bar | value | |', '|---|---|---|---|', ...lines].join('\n');
+  return { text, passed: rows.every(([, value, , bar = Number.POSITIVE_INFINITY]) => value < bar) };
+}
+
+/** The instances of a service differ in their loopback address, and only the first one has a server. */
+async function fill(etcd: EtcdServer, port: number): Promise<void> {
+  for (let from = 0; from < services.length; from += 20) {
+    const success = services.slice(from, from + 20).flatMap((name) =>
+      ids.map((id) => {
+        const value = JSON.stringify({ serviceName: name, instanceID: `${id}`, address: `127.0.0.${id}`, port });
+        return { requestPut: { key: btoa(`/services/${name}/${id}`), value: btoa(value) } };
+      }),
+    );
+    const url = `http://127.0.0.1:${etcd.ports[0]}/v3/kv/txn`;
+    const response = await fetch(url, { method: 'POST', body: JSON.stringify({ success }) });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`etcd: ${text}`);
+  }
+}
+
+async function timeUntil(holds: () => Promise<boolean>): Promise<number> {
+  const begun = performance.now();
+  while (!(await holds())) {
+    if (performance.now() - begun > 60_000) throw new Error('the instances have not reached the proxy within a minute');
+    await sleep(5);
+  }
+  return performance.now() - begun;
+}
