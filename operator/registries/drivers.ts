@@ -7,6 +7,9 @@ export type Drivers = Readonly<Partial<Record<RegistryType, () => Promise<Driver
 
 export const drivers: Drivers = {
   // Registries with an HTTP API of their own.
+  consul: async () => (await import('./consul/driver.ts')).consul,
+  eureka: async () => (await import('./eureka/driver.ts')).eureka,
+  nacos: async () => (await import('./nacos/driver.ts')).nacos,
   // Key-value stores.
   etcd: async () => (await import('./etcd/driver.ts')).etcdDriver,
   zookeeper: async () => (await import('./zookeeper/driver.ts')).zookeeperDriver,

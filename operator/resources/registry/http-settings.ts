@@ -1,11 +1,13 @@
 // The fields of a ServiceRegistry that only Consul, Eureka or Nacos has.
 
 import { z } from 'zod';
-import { flag, list, requiredText, text } from '#proxy/primitives/fields.ts';
+import { flag, integer, list, requiredText, text } from '#proxy/primitives/fields.ts';
 
 export const consulSettings = z.strictObject({
   datacenter: text('Datacenter. Default: that of the agent.', 253).optional(),
   namespace: text('Namespace in Consul Enterprise.', 253).optional(),
+  partition: text('Admin partition in Consul Enterprise.', 253).optional(),
+  includeWarning: flag('Also uses instances with a check in the state `warning`.').default(false),
   serviceTags: list(requiredText('A tag.', 256), 64, 'Uses only instances that have all of these tags.').default([]),
 });
 
@@ -16,4 +18,10 @@ export const eurekaSettings = z.strictObject({
 export const nacosSettings = z.strictObject({
   namespace: text('ID of the namespace in Nacos.', 253).default('public'),
   group: text('Group of services whose name does not start with `<group>@@`.', 253).default('DEFAULT_GROUP'),
+  clusters: list(
+    requiredText('A cluster.', 253),
+    64,
+    'Uses only instances in these clusters, and announces in the first. Empty uses all.',
+  ).default([]),
+  grpcPort: integer('Port of the gRPC API. Default: the port of the endpoint plus 1000.', 1, 65_535).optional(),
 });

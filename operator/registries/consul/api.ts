@@ -1,0 +1,80 @@
+// Requests to Consul, and the instances in its answers.
+
+import type { Instance } from '#operator/registries/driver.ts';
+import type { Answer, Call, Link } from '#operator/registries/link.ts';
+import { type Fields, fieldsOf, itemsOf, tagsOf, textOf, unexpected, weightOf } from '#operator/registries/metadata.ts';
+
+export function request(link: Link, call: Call): Promise<Answer> {
+  const { datacenter, namespace, partition } = link.spec.consul;
+  // A Secret that was made from a file often ends with a line break.
+  const token = link.credentials.token?.trim() ?? '';
+  return link.request({
+    ...call,
+    query: { dc: datacenter, ns: namespace, partition, ...call.query },
+    headers: token === '' ? {} : { 'x-consul-token': token },
+  });
+}
+
+/** Consul cleans up paths after decoding them, so it cannot be asked for a name such as `a//b` or `..`. */
+export function fitsInPath(service: string): boolean {
+  return service.split('/').every((segment) => !/^\.{0,2}$/.test(segment));
+}
+
+export function healthPath(service: string): string {
+  return `/v1/health/service/${encodeURIComponent(service.toWellFormed())}`;
+}
+
+/** Reads the answer of `/v1/health/service`. */
+export function healthyInstances(link: Link, json: unknown): Instance[] {
+  if (!Array.isArray(json)) throw unexpected('Consul');
+  return json.map(fieldsOf).flatMap((entry) => {
+    if (!('Service' in entry)) throw unexpected('Consul');
+    const checks = itemsOf(entry['Checks']).map(fieldsOf);
+    return instanceOf(link, { node: fieldsOf(entry['Node']), service: fieldsOf(entry['Service']), checks }) ?? [];
+  });
+}
+
+/** Reads the list of all nodes. Consul ignores case in names of services, so the keys are in lower case. */
+export function instancesByService(link: Link, json: unknown): Map<string, Instance[]> {
+  if (!Array.isArray(json)) throw unexpected('Consul');
+  const found = new Map<string, Instance[]>();
+  for (const node of json.map(fieldsOf)) {
+    if (!('Node' in node)) throw unexpected('Consul');
+    // Services of peered clusters are other services, even if they have the same name.
+    if (textOf(node['PeerName']) !== '') continue;
+    const byService = Map.groupBy(itemsOf(node['Checks']).map(fieldsOf), (check) => textOf(check['ServiceID']));
+    for (const service of itemsOf(node['Services']).map(fieldsOf)) {
+      const checks = ['', textOf(service['ID'])].flatMap((id) => byService.get(id) ?? []);
+      const instance = instanceOf(link, { node, service, checks });
+      const name = textOf(service['Service']).toLowerCase();
+      const instances = found.get(name) ?? [];
+      found.set(name, instances);
+      if (instance !== null) instances.push(instance);
+    }
+  }
+  return found;
+}
+
+interface Entry {
+  readonly node: Fields;
+  readonly service: Fields;
+  readonly checks: readonly Fields[];
+}
+
+function instanceOf(link: Link, { node, service, checks }: Entry): Instance | null {
+  const { serviceTags, includeWarning } = link.spec.consul;
+  const troubles = checks.map((check) => check['Status']).filter((status) => status !== 'passing');
+  if (troubles.some((status) => !includeWarning || status !== 'warning')) return null;
+  const weight = fieldsOf(service['Weights'])[troubles.length > 0 ? 'Warning' : 'Passing'];
+  if (troubles.length > 0 && weight === 0) return null;
+  const tags = [...new Set([...itemsOf(service['Tags']).map(textOf), ...tagsOf(fieldsOf(service['Meta']))])];
+  if (!serviceTags.every((tag) => tags.includes(tag))) return null;
+  return {
+    id: `${textOf(node['Node'])}/${textOf(service['ID'])}`,
+    address: textOf(service['Address']) || textOf(node['Address']),
+    port: Number(service['Port']),
+    scheme: tags.includes('secure=true') ? 'https' : 'http',
+    weight: weightOf(weight),
+    tags,
+  };
+}

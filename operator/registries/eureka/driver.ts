@@ -1,0 +1,90 @@
+// Watches Eureka as its own client does: one full list, and then the recent changes. Each list of changes has a hash
+// that counts all instances by status. If the copy here counts differently, it is fetched again.
+
+import type { Driver, Instance } from '#operator/registries/driver.ts';
+import { jsonOf, type Link } from '#operator/registries/link.ts';
+import { fieldsOf } from '#operator/registries/metadata.ts';
+import { poll } from '#operator/registries/poll.ts';
+import { announcer } from './announcer.ts';
+import { appPath, entriesOf, type Entry, fullListing, instanceOf, listingOf, request } from './api.ts';
+
+/** Eureka keeps changes for three minutes. After a longer gap, some may be missing. */
+const longestGapMs = 120_000;
+/** The hash misses an instance that was replaced by another, so it cannot be trusted for ever. */
+const fullIntervalMs = 300_000;
+
+interface Known {
+  readonly status: string;
+  readonly instance: Instance | null;
+}
+
+/** Instances by application and id. */
+type Copy = Map<string, Map<string, Known>>;
+
+export const eureka: Driver = {
+  watch(link, watch) {
+    let copy: Copy = new Map();
+    let fullAt = -Infinity;
+    let roundAt = -Infinity;
+    return poll(link, watch, async () => {
+      const now = link.clock.now();
+      const recent = now - fullAt < fullIntervalMs && now - roundAt < longestGapMs;
+      if (!recent || !(await applyChanges(link, copy))) {
+        const { entries } = await fullListing(link);
+        copy = new Map();
+        for (const entry of entries) store(link, copy, entry);
+        fullAt = now;
+      }
+      roundAt = now;
+      watch.alive();
+      for (const service of watch.services) {
+        const known = [...(copy.get(service.toUpperCase())?.values() ?? [])];
+        const instances = known.flatMap(({ instance }) => instance ?? []);
+        watch.report(service, instances);
+      }
+    });
+  },
+
+  async read(link, service) {
+    return (await entriesOfService(link, service)).flatMap((entry) => instanceOf(link, entry) ?? []);
+  },
+
+  announcer,
+};
+
+/** Returns whether the copy now matches the server. */
+async function applyChanges(link: Link, copy: Copy): Promise<boolean> {
+  const answer = await request(link, { path: '/apps/delta' });
+  // A server may have the list of changes switched off.
+  if (answer.status === 403 || answer.status === 404) return false;
+  const { hash, entries } = listingOf(jsonOf(answer));
+  for (const entry of entries) {
+    if (entry.fields['actionType'] === 'DELETED') copy.get(entry.app)?.delete(entry.id);
+    else store(link, copy, entry);
+  }
+  return hashOf(copy) === hash;
+}
+
+function store(link: Link, copy: Copy, entry: Entry): void {
+  const instances = copy.get(entry.app) ?? new Map<string, Known>();
+  copy.set(entry.app, instances.set(entry.id, { status: entry.status, instance: instanceOf(link, entry) }));
+}
+
+/** For example `DOWN_1_UP_2_`. */
+function hashOf(copy: Copy): string {
+  const counts = new Map<string, number>();
+  for (const instances of copy.values()) {
+    for (const { status } of instances.values()) counts.set(status, (counts.get(status) ?? 0) + 1);
+  }
+  const statuses = [...counts.keys()].toSorted();
+  return statuses.map((status) => `${status}_${counts.get(status)}_`).join('');
+}
+
+async function entriesOfService(link: Link, service: string): Promise<readonly Entry[]> {
+  // Servlet containers refuse or rewrite some characters in paths, even encoded ones.
+  if (!/^\w[\w.-]*$/.test(service)) {
+    return (await fullListing(link)).entries.filter(({ app }) => app === service.toUpperCase());
+  }
+  const answer = await request(link, { path: appPath(service) });
+  return answer.status === 404 ? [] : entriesOf(fieldsOf(jsonOf(answer))['application']);
+}

@@ -1,0 +1,125 @@
+// Announcements in Nacos are ephemeral instances with timeouts of a week, written over HTTP. Those written over gRPC end
+// with their connection. A persistent one would make the whole service persistent, and Nacos would then refuse the
+// ephemeral instances of the applications that still run elsewhere.
+
+import { type Announcement, type Announcer, RegistryError } from '#operator/registries/driver.ts';
+import { expectSuccess, jsonOf, type Link } from '#operator/registries/link.ts';
+import {
+  announcementOf,
+  type Fields,
+  fieldsOf,
+  inBatches,
+  leaseSeconds,
+  markedMetadata,
+  textOf,
+  unexpected,
+} from '#operator/registries/metadata.ts';
+import { GrpcConnection } from './grpc-connection.ts';
+import { httpApi, nameOf } from './http-api.ts';
+
+const v3Path = '/v3/client/ns/instance';
+const v1Path = '/v1/ns/instance';
+const pageSize = 1000;
+const mostPages = 100;
+const scanIntervalMs = 300_000;
+const mostWeight = 10_000;
+
+/** Nacos cannot search by metadata. Between two scans of all services, only those with announcements are read. */
+const scans = new WeakMap<object, { readonly owner: string; readonly at: number; readonly services: Set<string> }>();
+
+export const announcer: Announcer = {
+  async list(link, owner) {
+    const last = scans.get(link.spec);
+    const at = link.clock.now();
+    const recent = last?.owner === owner && at - last.at < scanIntervalMs;
+    const services = recent ? last.services : await serviceNames(link);
+    const byService = await inBatches(services, async (service) => {
+      const hosts = await httpApi(link).hosts(service);
+      return hosts.flatMap((host) => ownedBy(owner, host) ?? []);
+    });
+    const found = byService.flat();
+    if (recent) return found;
+    await inBatches(found, (announcement) => renew(link, announcement));
+    scans.set(link.spec, { owner, at, services: new Set(found.map(({ service }) => service)) });
+    return found;
+  },
+
+  async put(link, owner, announcement) {
+    const { service, id, address, port, weight = 1 } = announcement;
+    if (nameOf(link, service).groupName !== link.spec.nacos.group) {
+      throw new RegistryError('BadResponse', 'a name with `@@` cannot be announced; set `nacos.group` instead');
+    }
+    scans.get(link.spec)?.services.add(service);
+    const hosts = await httpApi(link).hosts(service);
+    const isHere = (host: Fields): boolean => host['ip'] === address && host['port'] === port;
+    // Nacos identifies an instance by its address. One that the application has registered itself stays as it is.
+    if (!hosts.some((host) => isHere(host) && ownedBy(owner, host) === null)) {
+      const lease = String(leaseSeconds * 1000);
+      const timeouts = { 'preserved.heart.beat.timeout': lease, 'preserved.ip.delete.timeout': lease };
+      const form = {
+        ...parameters(link, announcement),
+        weight: String(Math.min(weight || 1, mostWeight)),
+        metadata: JSON.stringify({ ...markedMetadata(owner, announcement), ...timeouts }),
+      };
+      await write(link, { form });
+    }
+    const moved = hosts.filter((host) => !isHere(host)).flatMap((host) => ownedBy(owner, host) ?? []);
+    for (const former of moved) if (former.id === id) await announcer.remove(link, owner, former);
+  },
+
+  remove: (link, _owner, announcement) => write(link, { method: 'DELETE', query: parameters(link, announcement) }),
+};
+
+function ownedBy(owner: string, host: Fields): Announcement | null {
+  return announcementOf(owner, fieldsOf(host['metadata']), { address: textOf(host['ip']), port: Number(host['port']) });
+}
+
+function parameters(link: Link, { service, address, port }: Announcement): Record<string, string> {
+  const clusterName = link.spec.nacos.clusters[0] ?? 'DEFAULT';
+  return { ...httpApi(link).parameters(service), ip: address, port: String(port), clusterName, ephemeral: 'true' };
+}
+
+async function write(link: Link, call: object): Promise<void> {
+  const answer = await httpApi(link).request({ v3: { ...call, path: v3Path }, v1: { ...call, path: v1Path } });
+  if (answer.text.includes('is persistent service')) {
+    throw new RegistryError('BadResponse', 'the service has persistent instances in Nacos; announce another name');
+  }
+  expectSuccess(answer);
+  if (answer.text !== 'ok' && fieldsOf(jsonOf(answer))['code'] !== 0) throw unexpected('Nacos');
+}
+
+/** If the instance has gone meanwhile, the next list shows that. */
+async function renew(link: Link, announcement: Announcement): Promise<void> {
+  const query = parameters(link, announcement);
+  const v3 = { path: v3Path, form: { ...query, heartBeat: 'true' } };
+  expectSuccess(await httpApi(link).request({ v3, v1: { method: 'PUT', path: `${v1Path}/beat`, query } }));
+}
+
+/** Over HTTP, Nacos 3 lists services only for administrators, so gRPC comes first. */
+async function serviceNames(link: Link): Promise<string[]> {
+  const { namespace, group: groupName } = link.spec.nacos;
+  const connection = await GrpcConnection.open(link).catch(() => null);
+  const page = async (pageNo: number): Promise<unknown> => {
+    if (connection !== null) {
+      const request = { module: 'naming', namespace, groupName, serviceName: '', pageNo, pageSize };
+      return (await connection.call('ServiceListRequest', request))['serviceNames'];
+    }
+    const query = { namespaceId: namespace, pageNo: String(pageNo), pageSize: String(pageSize) };
+    const v3 = { path: '/v3/admin/ns/service/list', query: { ...query, groupNameParam: groupName } };
+    const v1 = { path: '/v1/ns/service/list', query: { ...query, groupName } };
+    const json = fieldsOf(jsonOf(await httpApi(link).request({ v3, v1 })));
+    return json['doms'] ?? fieldsOf(json['data'])['pageItems'];
+  };
+  const names: string[] = [];
+  try {
+    for (let pageNo = 1; pageNo <= mostPages; pageNo++) {
+      const items = await page(pageNo);
+      if (!Array.isArray(items)) throw unexpected('Nacos');
+      names.push(...items.map((item) => textOf(item) || textOf(fieldsOf(item)['name'])));
+      if (items.length < pageSize) break;
+    }
+  } finally {
+    connection?.close();
+  }
+  return names;
+}
