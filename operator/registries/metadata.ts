@@ -80,7 +80,9 @@ export function announcementOf(
 
 /** A readable name that is safe in paths and host names, and differs for different parts. */
 export function safeName(label: string, ...parts: readonly string[]): string {
-  const digest = createHash('sha256').update(JSON.stringify([label, ...parts])).digest('hex');
+  const digest = createHash('sha256')
+    .update(JSON.stringify([label, ...parts]))
+    .digest('hex');
   return `easegress-${label.replaceAll(/[^a-z\d]+/gi, '-').slice(0, 40)}-${digest.slice(0, 12)}`;
 }
 

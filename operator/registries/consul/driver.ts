@@ -28,10 +28,7 @@ export const consul: Driver = {
     };
     watch.onServices(review);
     review();
-    await Promise.all([
-      eachService({ signal }, watch, (service, own) => followService(link, watch, service, own)),
-      probeWhileIdle(link, watch, signal),
-    ]);
+    await eachService({ signal }, watch, (service, own) => followService(link, watch, service, own));
     await followNodes(link, watch);
   },
   read,
@@ -88,16 +85,6 @@ async function readEach(link: Link, watch: Watch, services: Iterable<string>): P
   });
 }
 
-/** Without a service there is no query, but the status should still tell whether address and token work. */
-function probeWhileIdle(link: Link, watch: Watch, signal: AbortSignal): Promise<void> {
-  const probe = async (): Promise<void> => {
-    if (watch.services.size > 0) return;
-    healthyInstances(link, jsonOf(await request(link, { path: healthPath('consul') })));
-    watch.alive();
-  };
-  return poll(link, watch, probe, signal);
-}
-
 interface Query {
   readonly path: string;
   /** The least time from one request to the next. */
@@ -123,11 +110,10 @@ async function* changes(link: Link, { path, gapMs, signal }: Query): AsyncGenera
       jsonOf(answer);
       throw unexpected('Consul');
     }
-    // After a restore or a restart without data, the answer may come from a server that is behind. A query without an
-    // index follows.
-    const backwards = next !== null && next < index;
-    if (!backwards) yield answer;
-    index = backwards ? 0n : (next ?? 0n);
+    // Consul was restored or has lost its data. A failure makes the watcher doubt what is missing in the next session.
+    if (next !== null && next < index) throw new RegistryError('BadResponse', 'the index of Consul went backwards');
+    yield answer;
+    index = next ?? 0n;
     await link.pause(Math.max(0, started + gapMs - link.clock.now()), signal);
   }
 }

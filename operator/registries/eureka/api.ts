@@ -2,7 +2,15 @@
 
 import { type Instance, RegistryError } from '#operator/registries/driver.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/registries/link.ts';
-import { type Fields, fieldsOf, isFields, tagsOf, textOf, unexpected, weightOf } from '#operator/registries/metadata.ts';
+import {
+  type Fields,
+  fieldsOf,
+  isFields,
+  tagsOf,
+  textOf,
+  unexpected,
+  weightOf,
+} from '#operator/registries/metadata.ts';
 
 /** One instance in any status. */
 export interface Entry {

@@ -1,7 +1,7 @@
 // Watches Eureka as its own client does: one full list, and then the recent changes. Each list of changes has a hash
 // that counts all instances by status. If the copy here counts differently, it is fetched again.
 
-import type { Driver, Instance } from '#operator/registries/driver.ts';
+import { type Driver, type Instance, RegistryError } from '#operator/registries/driver.ts';
 import { jsonOf, type Link } from '#operator/registries/link.ts';
 import { fieldsOf } from '#operator/registries/metadata.ts';
 import { poll } from '#operator/registries/poll.ts';
@@ -31,6 +31,10 @@ export const eureka: Driver = {
       const recent = now - fullAt < fullIntervalMs && now - roundAt < longestGapMs;
       if (!recent || !(await applyChanges(link, copy))) {
         const { entries } = await fullListing(link);
+        // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.
+        if (recent && entries.length === 0 && hashOf(copy) !== '') {
+          throw new RegistryError('BadResponse', 'Eureka has lost all of its instances');
+        }
         copy = new Map();
         for (const entry of entries) store(link, copy, entry);
         fullAt = now;

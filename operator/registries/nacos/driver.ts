@@ -59,8 +59,6 @@ async function pollUntilConnected(link: Link, watch: Watch): Promise<GrpcConnect
 }
 
 async function readAll(link: Link, watch: Watch): Promise<void> {
-  // Any name shows whether address and credentials work.
-  if (watch.services.size === 0) await read(link, 'easegress');
   const failures = await inBatches(watch.services, async (service) => {
     try {
       watch.report(service, await read(link, service));

@@ -3,7 +3,15 @@
 
 import { type Instance, RegistryError } from '#operator/registries/driver.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/registries/link.ts';
-import { type Fields, fieldsOf, isFields, tagsOf, textOf, unexpected, weightOf } from '#operator/registries/metadata.ts';
+import {
+  type Fields,
+  fieldsOf,
+  isFields,
+  tagsOf,
+  textOf,
+  unexpected,
+  weightOf,
+} from '#operator/registries/metadata.ts';
 
 export interface ServiceName {
   readonly groupName: string;
