@@ -11,7 +11,7 @@ import { fitsInPath, healthPath, healthyInstances, instancesByService, request }
 /** Leaves room for other replicas and programs behind the same address. */
 export const mostQueries = 48;
 /** Below the idle timeout of usual load balancers. */
-const waitMs = 30_000;
+const longestWaitMs = 30_000;
 /** The index also moves with unrelated changes, so a query may return at once every time. */
 const serviceGapMs = 100;
 const nodesGapMs = 400;
@@ -42,7 +42,9 @@ async function read(link: Link, service: string): Promise<readonly Instance[]> {
 }
 
 async function followService(link: Link, watch: Watch, service: string, signal: AbortSignal): Promise<void> {
-  for await (const answer of changes(link, { path: healthPath(service), gapMs: serviceGapMs, signal })) {
+  // A query with an index that Consul has not reached blocks for the whole wait, so that is how long a restore may hide.
+  const waitMs = Math.min(link.syncIntervalMs, longestWaitMs);
+  for await (const answer of changes(link, { path: healthPath(service), waitMs, gapMs: serviceGapMs, signal })) {
     try {
       watch.report(service, visibleInstances(link, answer));
     } catch (error) {
@@ -58,7 +60,7 @@ async function followNodes(link: Link, watch: Watch): Promise<void> {
   while (!link.signal.aborted) {
     changed = new AbortController();
     const signal = AbortSignal.any([link.signal, changed.signal]);
-    for await (const answer of changes(link, { path: nodesPath, gapMs: nodesGapMs, signal })) {
+    for await (const answer of changes(link, { path: nodesPath, waitMs: longestWaitMs, gapMs: nodesGapMs, signal })) {
       // A proxy in front of Consul may offer only the public API.
       if (answer.status === 404) return poll(link, watch, () => readEach(link, watch, watch.services));
       const all = instancesByService(link, jsonOf(answer));
@@ -87,13 +89,14 @@ async function readEach(link: Link, watch: Watch, services: Iterable<string>): P
 
 interface Query {
   readonly path: string;
+  readonly waitMs: number;
   /** The least time from one request to the next. */
   readonly gapMs: number;
   readonly signal: AbortSignal;
 }
 
 /** Yields the current answer, and then a new one after each change or wait. */
-async function* changes(link: Link, { path, gapMs, signal }: Query): AsyncGenerator<Answer> {
+async function* changes(link: Link, { path, waitMs, gapMs, signal }: Query): AsyncGenerator<Answer> {
   let index = 0n;
   while (!signal.aborted) {
     const started = link.clock.now();

@@ -29,10 +29,11 @@ export const eureka: Driver = {
     return poll(link, watch, async () => {
       const now = link.clock.now();
       const recent = now - fullAt < fullIntervalMs && now - roundAt < longestGapMs;
-      if (!recent || !(await applyChanges(link, copy))) {
+      const outcome = recent ? await applyChanges(link, copy) : 'unknown';
+      if (outcome !== 'equal') {
         const { entries } = await fullListing(link);
         // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.
-        if (recent && entries.length === 0 && hashOf(copy) !== '') {
+        if (outcome === 'different' && entries.length === 0 && hashOf(copy) !== '') {
           throw new RegistryError('BadResponse', 'Eureka has lost all of its instances');
         }
         copy = new Map();
@@ -56,17 +57,17 @@ export const eureka: Driver = {
   announcer,
 };
 
-/** Returns whether the copy now matches the server. */
-async function applyChanges(link: Link, copy: Copy): Promise<boolean> {
+/** Returns how the copy now compares with the server. */
+async function applyChanges(link: Link, copy: Copy): Promise<'equal' | 'different' | 'unknown'> {
   const answer = await request(link, { path: '/apps/delta' });
   // A server may have the list of changes switched off.
-  if (answer.status === 403 || answer.status === 404) return false;
+  if (answer.status === 403 || answer.status === 404) return 'unknown';
   const { hash, entries } = listingOf(jsonOf(answer));
   for (const entry of entries) {
     if (entry.fields['actionType'] === 'DELETED') copy.get(entry.app)?.delete(entry.id);
     else store(link, copy, entry);
   }
-  return hashOf(copy) === hash;
+  return hashOf(copy) === hash ? 'equal' : 'different';
 }
 
 function store(link: Link, copy: Copy, entry: Entry): void {

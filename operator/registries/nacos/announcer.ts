@@ -25,11 +25,11 @@ const scanIntervalMs = 300_000;
 const mostWeight = 10_000;
 
 /** Nacos cannot search by metadata. Between two scans of all services, only those with announcements are read. */
-const scans = new WeakMap<object, { readonly owner: string; readonly at: number; readonly services: Set<string> }>();
+const scans = new WeakMap<Link, { readonly owner: string; readonly at: number; readonly services: Set<string> }>();
 
 export const announcer: Announcer = {
   async list(link, owner) {
-    const last = scans.get(link.spec);
+    const last = scans.get(link);
     const at = link.clock.now();
     const recent = last?.owner === owner && at - last.at < scanIntervalMs;
     const services = recent ? last.services : await serviceNames(link);
@@ -40,35 +40,35 @@ export const announcer: Announcer = {
     const found = byService.flat();
     if (recent) return found;
     await inBatches(found, (announcement) => renew(link, announcement));
-    scans.set(link.spec, { owner, at, services: new Set(found.map(({ service }) => service)) });
+    scans.set(link, { owner, at, services: new Set(found.map(({ service }) => service)) });
     return found;
   },
 
   async put(link, owner, announcement) {
-    const { service, id, address, port, weight = 1 } = announcement;
+    const { service, weight = 1 } = announcement;
     if (nameOf(link, service).groupName !== link.spec.nacos.group) {
       throw new RegistryError('BadResponse', 'a name with `@@` cannot be announced; set `nacos.group` instead');
     }
-    scans.get(link.spec)?.services.add(service);
-    const hosts = await httpApi(link).hosts(service);
-    const isHere = (host: Fields): boolean => host['ip'] === address && host['port'] === port;
-    // Nacos identifies an instance by its address. One that the application has registered itself stays as it is.
-    if (!hosts.some((host) => isHere(host) && ownedBy(owner, host) === null)) {
-      const lease = String(leaseSeconds * 1000);
-      const timeouts = { 'preserved.heart.beat.timeout': lease, 'preserved.ip.delete.timeout': lease };
-      const form = {
-        ...parameters(link, announcement),
-        weight: String(Math.min(weight || 1, mostWeight)),
-        metadata: JSON.stringify({ ...markedMetadata(owner, announcement), ...timeouts }),
-      };
-      await write(link, { form });
-    }
-    const moved = hosts.filter((host) => !isHere(host)).flatMap((host) => ownedBy(owner, host) ?? []);
-    for (const former of moved) if (former.id === id) await announcer.remove(link, owner, former);
+    scans.get(link)?.services.add(service);
+    if (await isTaken(link, owner, announcement)) return;
+    const lease = String(leaseSeconds * 1000);
+    const timeouts = { 'preserved.heart.beat.timeout': lease, 'preserved.ip.delete.timeout': lease };
+    const metadata = JSON.stringify({ ...markedMetadata(owner, announcement), ...timeouts });
+    const form = { ...parameters(link, announcement), weight: String(Math.min(weight || 1, mostWeight)), metadata };
+    await write(link, { form });
   },
 
-  remove: (link, _owner, announcement) => write(link, { method: 'DELETE', query: parameters(link, announcement) }),
+  async remove(link, owner, announcement) {
+    if (await isTaken(link, owner, announcement)) return;
+    await write(link, { method: 'DELETE', query: parameters(link, announcement) });
+  },
 };
+
+/** Nacos identifies an instance by its address. One that the application has registered itself stays as it is. */
+async function isTaken(link: Link, owner: string, { service, address, port }: Announcement): Promise<boolean> {
+  const here = (await httpApi(link).hosts(service)).filter((host) => host['ip'] === address && host['port'] === port);
+  return here.length > 0 && here.every((host) => ownedBy(owner, host) === null);
+}
 
 function ownedBy(owner: string, host: Fields): Announcement | null {
   return announcementOf(owner, fieldsOf(host['metadata']), { address: textOf(host['ip']), port: Number(host['port']) });

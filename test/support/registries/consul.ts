@@ -51,6 +51,8 @@ export interface FakeConsul extends ConsulServer {
   readonly calls: readonly Call[];
   /** False: like a proxy that passes only the public API. */
   hasInternalApi: boolean;
+  /** Loses the catalog and the index, without closing a connection. */
+  restart(): void;
 }
 
 interface Registration {
@@ -81,7 +83,10 @@ export async function startFakeConsul(): Promise<FakeConsul> {
       else catalog.set(key, { node: { Node, Address }, service, checks: [Check].flat() });
       return changed(index + 1);
     }
-    if (Number(query.get('index')) >= index) await once(events, 'change');
+    if (Number(query.get('index')) >= index) {
+      const signal = AbortSignal.timeout(Number.parseInt(query.get('wait') ?? '', 10));
+      await once(events, 'change', { signal }).catch(() => 'the wait is over');
+    }
     const [, kind = '', name = ''] = /^\/v1\/(\w+\/\w+)\/(.*)$/.exec(decodeURIComponent(path)) ?? [];
     const all = [...catalog.values()];
     const asked = all.filter(({ service }) => kind !== 'health/service' || service['Service'] === name);
@@ -111,6 +116,10 @@ export async function startFakeConsul(): Promise<FakeConsul> {
     ...consulClient(http.port),
     calls: http.calls,
     hasInternalApi: true,
+    restart() {
+      catalog.clear();
+      changed(1);
+    },
     breakHistory: () => Promise.resolve(void changed(Math.ceil(index / 2))),
     protect(service) {
       hidden = service;

@@ -1,0 +1,49 @@
+// Against a stand-in. test/registries/consul.test.ts runs the same contract against a real Consul.
+
+import { expect, test } from 'vitest';
+import { startFakeConsul } from '#test/support/registries/consul.ts';
+import { registryContract } from '#test/support/registries/contract.ts';
+import { direct } from '#test/support/registries/direct.ts';
+import { follow } from '#test/support/registries/followed.ts';
+import { consulCases } from '#test/support/registries/http-cases.ts';
+
+registryContract('Consul', { start: startFakeConsul }, consulCases);
+
+const one = { id: 'a', address: '192.0.2.1', port: 1 };
+
+test('keeps the instances that are missing after the index has gone backwards (D4)', async () => {
+  await using server = await startFakeConsul();
+  await server.put('orders', one);
+  await using seen = await follow(server, ['orders']);
+  await seen.has('orders', ['192.0.2.1:1']);
+  server.restart();
+  await seen.is('stale', 'InstancesMissing');
+  expect(seen.history).toHaveLength(1);
+});
+
+test('polls each service if the list of all nodes is not offered', async () => {
+  await using server = await startFakeConsul();
+  server.hasInternalApi = false;
+  await using seen = await follow(server, ['orders', 'a//b']);
+  await seen.has('orders', []);
+  await server.put('orders', one);
+  await seen.has('orders', ['192.0.2.1:1']);
+});
+
+test('does not take a service that ACLs hide in the list of all nodes for an empty one (D6)', async () => {
+  await using server = await startFakeConsul();
+  await server.put('orders', one);
+  await using seen = await follow(server, ['orders', 'a//b']);
+  await seen.has('orders', ['192.0.2.1:1']);
+  await using _ = await server.protect?.('orders');
+  await server.put('other', one);
+  await seen.is('stale', 'Unauthorized');
+  await seen.has('orders', ['192.0.2.1:1']);
+});
+
+test('sends datacenter, namespace and partition', async () => {
+  await using server = await startFakeConsul();
+  using own = await direct(server, { consul: { datacenter: 'east', namespace: 'shop', partition: 'p 1' } });
+  await own.driver.read(own.link, 'orders');
+  expect(Object.fromEntries(server.calls[0]?.query ?? [])).toEqual({ dc: 'east', ns: 'shop', partition: 'p 1' });
+});

@@ -1,0 +1,46 @@
+// Against a stand-in. test/registries/eureka.test.ts runs the same contract against a real Eureka.
+
+import { expect, test } from 'vitest';
+import { registryContract } from '#test/support/registries/contract.ts';
+import { startFakeEureka } from '#test/support/registries/eureka.ts';
+import { follow, soon } from '#test/support/registries/followed.ts';
+import { eurekaCases } from '#test/support/registries/http-cases.ts';
+
+registryContract('Eureka', { start: startFakeEureka }, eurekaCases);
+
+const at = (port: number) => ({ id: `i${port}`, address: '192.0.2.1', port });
+
+test('fetches the full list only at the start and when the hash differs (D4)', async () => {
+  await using server = await startFakeEureka();
+  const fullLists = (): number => server.calls.filter(({ path }) => path === '/eureka/apps/').length;
+  await server.put('orders', at(1));
+  await using seen = await follow(server, ['orders']);
+  await seen.is('live');
+  await server.put('orders', at(2));
+  await server.put('other', { ...at(3), routable: false });
+  await server.remove('orders', 'i1');
+  await seen.has('orders', ['192.0.2.1:2']);
+  expect(fullLists()).toBe(1);
+  await server.breakHistory();
+  await expect.poll(fullLists, soon).toBe(2);
+});
+
+test('keeps the instances if Eureka restarts empty between two polls (D3)', async () => {
+  await using server = await startFakeEureka();
+  await server.put('orders', at(1));
+  await using seen = await follow(server, ['orders']);
+  await seen.is('live');
+  server.restart();
+  await seen.is('stale', 'InstancesMissing');
+  expect(seen.history).toEqual([['orders', ['192.0.2.1:1']]]);
+});
+
+test('follows an old server without a list of changes, down to its last instance', async () => {
+  await using server = await startFakeEureka();
+  server.isOld = true;
+  await server.register('orders', { instanceId: 'a', ipAddr: '192.0.2.1', port: '1' });
+  await using seen = await follow(server, ['orders']);
+  await seen.has('orders', ['192.0.2.1:1']);
+  await server.remove('orders', 'a');
+  await seen.has('orders', []);
+});
