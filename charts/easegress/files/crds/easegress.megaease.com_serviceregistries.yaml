@@ -132,6 +132,13 @@ spec:
                       type: string
                       maxLength: 253
                       description: Namespace in Consul Enterprise.
+                    partition:
+                      type: string
+                      maxLength: 253
+                      description: Admin partition in Consul Enterprise.
+                    includeWarning:
+                      type: boolean
+                      description: Also uses instances with a check in the state `warning`.
                     serviceTags:
                       maxItems: 64
                       type: array
@@ -172,6 +179,22 @@ spec:
                       type: string
                       maxLength: 253
                       description: Group of services whose name does not start with `<group>@@`.
+                    clusters:
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        description: A cluster.
+                      description: Uses only instances in these clusters, and announces in the first. Empty uses all.
+                      x-kubernetes-list-type: atomic
+                    grpcPort:
+                      type: integer
+                      description: 'Port of the gRPC API. Default: the port of the endpoint plus 1000.'
+                      format: int32
+                      minimum: 1
+                      maximum: 65535
                   description: 'Settings for `type: nacos`.'
                   x-kubernetes-preserve-unknown-fields: true
                 zookeeper:
