@@ -202,6 +202,8 @@ functions:
 mesh:
   # Serve ServiceMeshes. The operator may then list Pods, of which it only reads the metadata.
   enabled: false
+  # How long certificates of sidecars are valid. They are renewed after two thirds of it.
+  certificateLifetime: 24h
   # A webhook adds the sidecar to new Pods that have the label easegress.megaease.com/mesh-service.
   injection:
     # Create the MutatingWebhookConfiguration. It needs webhook.enabled, and no watchNamespaces.

@@ -199,6 +199,23 @@ export const meshRules: readonly AccessRule[] = [
   readerOf(serviceMeshKind),
   readerOf(podKind),
   {
+    scope: 'watched',
+    group: '',
+    resources: ['pods'],
+    verbs: ['get'],
+    feature: 'mesh',
+    why: 'sidecars cannot connect without token reviews',
+  },
+  {
+    scope: 'own',
+    group: '',
+    resources: ['secrets', 'configmaps'],
+    verbs: ['list', 'watch', 'update'],
+    names: ['mesh-ca'],
+    feature: 'mesh',
+    why: 'sidecars get no certificates',
+  },
+  {
     scope: 'cluster',
     group: 'admissionregistration.k8s.io',
     resources: ['mutatingwebhookconfigurations'],

@@ -41,6 +41,7 @@ const gatewayPatienceMs = 5_000;
 export class IdentityKeeper implements AsyncDisposable {
   private readonly options: KeeperOptions;
   private readonly owner: string;
+  private readonly operators: OperatorAddresses;
   private readonly stopped = new AbortController();
   private readonly first = Promise.withResolvers<void>();
   /** Resolves when there is a certificate. */
@@ -48,11 +49,14 @@ export class IdentityKeeper implements AsyncDisposable {
   private readonly counts = { signed: 0, failed: 0 };
   private identity: StoredIdentity | null = null;
   private running: Promise<void> | null = null;
+  private renewing: Promise<boolean> | null = null;
   private delaysReadiness = false;
   private lastError = '';
 
   constructor(options: KeeperOptions) {
     this.options = options;
+    const { operator: addresses, log } = options;
+    this.operators = new OperatorAddresses({ addresses, log, random: Math.random, resolve: lookUp });
     this.owner = sha256(JSON.stringify([options.member, options.ca])).toString('hex');
   }
 
@@ -80,6 +84,11 @@ export class IdentityKeeper implements AsyncDisposable {
     this.delaysReadiness = !serving && !this.isValid;
     if (this.options.member === null) setTimeout(() => (this.delaysReadiness = false), gatewayPatienceMs).unref();
     this.running = this.run();
+  }
+
+  /** Asks for a new certificate, unless a request is running. Resolves with whether it has got one. */
+  renew(): Promise<boolean> {
+    return (this.renewing ??= this.tryRenewal().finally(() => (this.renewing = null)));
   }
 
   notReady(): string | null {
@@ -112,13 +121,11 @@ export class IdentityKeeper implements AsyncDisposable {
 
   private async run(): Promise<void> {
     const { signal } = this.stopped;
-    const { operator: addresses, log } = this.options;
-    const operators = new OperatorAddresses({ addresses, log, random: Math.random, resolve: lookUp });
     let failures = 0;
     while (!signal.aborted) {
       let waitMs = (this.identity?.renewAt ?? 0) - Date.now();
       if (waitMs <= 0) {
-        failures = (await this.renew(await operators.next())) ? 0 : failures + 1;
+        failures = (await this.renew()) ? 0 : failures + 1;
         waitMs = backOff(failures, this.isValid ? retryTimes : urgentTimes, Math.random);
       }
       // It only rejects when the keeper stops.
@@ -126,8 +133,9 @@ export class IdentityKeeper implements AsyncDisposable {
     }
   }
 
-  private async renew(address: string): Promise<boolean> {
+  private async tryRenewal(): Promise<boolean> {
     const { log, stateDir } = this.options;
+    const address = await this.operators.next();
     let identity: StoredIdentity;
     try {
       identity = await this.request(address);

@@ -4,6 +4,7 @@ import { connect } from 'node:http2';
 import { encodeMessage, MessageDecoder } from '#proxy/contract/framing.ts';
 import { signingPath, signingResponse, type SigningResponse } from '#proxy/contract/mesh-identity.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
+import { refusedSidecar } from '#proxy/sources/stream.ts';
 
 export type Signed = Extract<SigningResponse, { type: 'signed' }>;
 
@@ -19,9 +20,7 @@ export interface SigningCall {
 
 const timeoutMs = 5_000;
 const refusals: Readonly<Record<number, string>> = {
-  401:
-    'the operator has refused the token. In a cluster, a ServiceMesh must list the service with the ServiceAccount of ' +
-    'this Pod. Otherwise, the token file of the operator must allow the service',
+  401: refusedSidecar,
   404: 'the operator has no mesh; set `mesh.enabled` in the chart',
 };
 

@@ -8,6 +8,7 @@
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
 import { maxMessageBytes, streamPath, toProxy } from '#proxy/contract/messages.ts';
+import { serviceClaimHeader } from '#proxy/contract/sidecar.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { lookUp, OperatorAddresses } from './operator-addresses.ts';
 import { StreamConversation, type Connection, type ProxySelf } from './stream-conversation.ts';
@@ -207,7 +208,7 @@ class Link implements Connection {
     this.stream.on('end', () => this.end('operator closed the stream'));
     this.stream.on('response', (headers) => {
       clearTimeout(patience);
-      if (headers[':status'] !== 200) return this.end(refusalOf(headers[':status']));
+      if (headers[':status'] !== 200) return this.end(refusalOf(headers[':status'], this.options.headers));
       this.listen(conversation);
     });
     const ended = await this.ended.promise;
@@ -323,8 +324,13 @@ const untrusted: ReadonlySet<string> = new Set([
   'CERT_SIGNATURE_FAILURE',
 ]);
 
-function refusalOf(status: number | undefined): string {
+export const refusedSidecar =
+  'the operator has refused the token. In a cluster, a ServiceMesh must list the service with the ServiceAccount of this ' +
+  'Pod, and the token needs the audience easegress-mesh. Elsewhere, the token file of the operator must allow the service';
+
+function refusalOf(status: number | undefined, sent: Readonly<Record<string, string>>): string {
   if (status !== 401) return `operator answered ${status ?? 'nothing'}`;
+  if (serviceClaimHeader in sent) return refusedSidecar;
   return (
     'operator answered 401: it does not know the token; give the proxy one that is in the token file of the operator, ' +
     'or in a cluster one for the audience easegress-push, of a ServiceAccount among its --proxy-service-accounts'

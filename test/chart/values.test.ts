@@ -28,6 +28,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'gatewayAPI.service.loadBalancerSourceRanges': ['203.0.113.0/24'],
   'gatewayAPI.addresses': ['203.0.113.0/24'],
   'gatewayAPI.infrastructureKeys': ['example.com/*'],
+  'mesh.certificateLifetime': '1h',
   'mesh.sidecar.imagePullSecrets': ['pull'],
   'publish.from': 'none',
   'publish.addresses': ['203.0.113.7'],

@@ -137,7 +137,7 @@ describe('a strict mesh', () => {
   });
 });
 
-it('serves TLS and cleartext on one port while permissive, and only cleartext while disabled', async () => {
+it('serves TLS and cleartext on one port while permissive, and checks no caller while disabled', async () => {
   await using mesh = await startMesh(manifests('permissive'));
   const [stock, orders] = [await mesh.instance('stock', shop), await mesh.instance('orders', shop)];
   const [own, stranger] = [await certify(mesh, 'shop/orders'), await certify(mesh, 'shop/rates')];
@@ -154,7 +154,7 @@ it('serves TLS and cleartext on one port while permissive, and only cleartext wh
   await mesh.apply(manifests('strict'));
   expect(await outcomes()).toEqual([200, 'refused', 200, 404]);
   await mesh.apply(manifests('disable'));
-  expect(await outcomes()).toEqual([200, 200, 'ECONNRESET', 'ECONNRESET']);
+  expect(await outcomes()).toEqual([200, 200, 200, 200]);
 });
 
 it('serves with its stored certificate after a restart, while the operator is away', async () => {

@@ -3,11 +3,11 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { StoredIdentity } from '#proxy/identity/stored-identity.ts';
 import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
-import { startMesh } from '#test/support/mesh.ts';
+import { until } from '#test/support/fleet.ts';
+import { startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
 const manifests = `
 apiVersion: easegress.megaease.com/v1alpha1
@@ -16,47 +16,92 @@ metadata: { name: mesh }
 spec:
   services: [{ name: orders }, { name: stock }]
 `;
-const lifetimeMs = 2_000;
 
-it('loses no request while certificates are renewed and the root is rotated (M24)', { timeout: 60_000 }, async () => {
-  await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', `${lifetimeMs}ms`]);
-  const start = (service: string) => mesh.instance(service, { flags: ['--state-dir', join(mesh.dir, service)] });
-  const [stock, orders] = [await start('stock'), await start('orders')];
-  const identityOf = async (service: string): Promise<StoredIdentity> =>
-    JSON.parse(await readFile(join(mesh.dir, service, 'mesh-identity.json'), 'utf8'));
-  const { roots: oldRoot } = await identityOf('stock');
-  await writeFile(join(mesh.stateDir, 'mesh-ca.rotate'), '');
+async function identityOf(mesh: Mesh, service: string): Promise<StoredIdentity> {
+  return JSON.parse(await readFile(join(mesh.dir, service, 'mesh-identity.json'), 'utf8'));
+}
 
-  const statuses: number[] = [];
-  const stages = new Set<string>();
-  const keys = new Set<string>();
-  const lookAt = async (service: string): Promise<boolean> => {
-    const { certificate, key, roots, renewAt, expiresAt } = await identityOf(service);
-    const isOld = new X509Certificate(certificate).verify(new X509Certificate(oldRoot).publicKey);
-    stages.add(`${isOld ? 'old' : 'new'} root signs, ${pemBlocks(roots, 'CERTIFICATE').length} trusted`);
-    keys.add(key);
-    expect(1 - (expiresAt - renewAt) / lifetimeMs).toSatisfy((share: number) => share >= 0.6 && share <= 0.8);
-    return !roots.includes(oldRoot);
+function start(mesh: Mesh, service: string): Promise<MeshInstance> {
+  return mesh.instance(service, { flags: ['--state-dir', join(mesh.dir, service)] });
+}
+
+/** Sends POSTs, which are never repeated, during `work`. `progress` waits for further responses to all callers. */
+async function statusesDuring(
+  callers: readonly (readonly [MeshInstance, string])[],
+  work: (progress: () => Promise<void>) => Promise<void>,
+): Promise<number[]> {
+  const statuses = new Set<number>();
+  const counts = callers.map(() => 0);
+  const done = new AbortController();
+  const load = callers.map(async ([caller, service], index) => {
+    for (let count = 1; !done.signal.aborted; count++) {
+      statuses.add((await caller.call(service, '/', { method: 'POST', body: 'x' })).status);
+      counts[index] = count;
+    }
+  });
+  await work(() => {
+    const before = [...counts];
+    return until('calls go on', () => counts.every((count, index) => count > (before[index] ?? 0) + 2));
+  }).finally(() => done.abort());
+  await Promise.all(load);
+  return [...statuses];
+}
+
+it('renews with a new key between 60 and 80 percent of the lifetime (M24)', async () => {
+  await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', '1s']);
+  const stock = await start(mesh, 'stock');
+  await stock.sidecar.identity.renew();
+  const first = await identityOf(mesh, 'stock');
+  expect(first.expiresAt - first.renewAt).toSatisfy((left: number) => left >= 200 && left <= 400);
+  await until('it has renewed', async () => (await identityOf(mesh, 'stock')).key !== first.key);
+  expect((await identityOf(mesh, 'stock')).expiresAt - 1000).toBeGreaterThanOrEqual(first.renewAt);
+});
+
+it('loses no request while certificates are renewed and the root is rotated (M24)', async () => {
+  await using mesh = await startMesh(manifests);
+  const members = { stock: await start(mesh, 'stock'), orders: await start(mesh, 'orders') };
+  await Promise.all(Object.values(members).map(({ sidecar }) => sidecar.identity.renew()));
+  const oldRoot = new X509Certificate((await identityOf(mesh, 'stock')).roots);
+  const skipWait = async (field: 'nextFrom' | 'formerUntil'): Promise<void> => {
+    const path = join(mesh.stateDir, 'mesh-ca.json');
+    const stored = JSON.parse(await readFile(path, 'utf8'));
+    await writeFile(path, JSON.stringify({ ...stored, ring: { ...stored.ring, [field]: 1 } }));
   };
-  while (!(await Promise.all(['stock', 'orders'].map(lookAt))).every(Boolean)) {
-    // A POST is never sent twice. Calls in both directions meet each mix of old and new.
-    const post = { method: 'POST', body: 'x' };
-    const calls = [orders.call('stock', '/', post), stock.call('orders', '/', post)];
-    statuses.push(...(await Promise.all(calls)).map(({ status }) => status));
-    await delay(15);
-  }
-  statuses.push((await orders.call('stock')).status);
+  const both = [
+    [members.orders, 'stock'],
+    [members.stock, 'orders'],
+  ] as const;
 
-  expect(
-    statuses.filter((status) => status !== 200),
-    mesh.lines.join('\n'),
-  ).toEqual([]);
-  expect(stock.seen.length + orders.seen.length).toBe(statuses.length);
-  expect(keys.size).toBeGreaterThanOrEqual(8);
-  expect([...stages]).toEqual([
-    'old root signs, 1 trusted',
-    'old root signs, 2 trusted',
-    'new root signs, 2 trusted',
-    'new root signs, 1 trusted',
-  ]);
+  const statuses = await statusesDuring([...both, ...both], async (progress) => {
+    const renew = async (service: keyof typeof members): Promise<string> => {
+      expect(await members[service].sidecar.identity.renew()).toBe(true);
+      await progress();
+      const { certificate, roots } = await identityOf(mesh, service);
+      const isOld = new X509Certificate(certificate).verify(oldRoot.publicKey);
+      return `${isOld ? 'old' : 'new'} root, trusts ${pemBlocks(roots, 'CERTIFICATE').length}`;
+    };
+    expect([await renew('stock'), await renew('orders')]).toEqual(['old root, trusts 1', 'old root, trusts 1']);
+    await writeFile(join(mesh.stateDir, 'mesh-ca.rotate'), '');
+    expect(await renew('stock')).toBe('old root, trusts 2');
+    await skipWait('nextFrom');
+    expect(await renew('stock')).toBe('new root, trusts 2');
+    // `orders` has never heard of the new root, and has just accepted it in a new connection.
+    expect(await renew('orders')).toBe('new root, trusts 2');
+    await skipWait('formerUntil');
+    expect([await renew('stock'), await renew('orders')]).toEqual(['new root, trusts 1', 'new root, trusts 1']);
+  });
+  expect(statuses, mesh.lines.join('\n')).toEqual([200]);
+});
+
+it('loses no request while the mode changes step by step', async () => {
+  const withMode = (mode: string): string => `${manifests}  mtls: { mode: ${mode} }\n`;
+  await using mesh = await startMesh(withMode('disable'));
+  // The caller is first, so it gets each change first.
+  const orders = await mesh.instance('orders');
+  await mesh.instance('stock');
+  const callers = Array.from({ length: 4 }, () => [orders, 'stock'] as const);
+  const statuses = await statusesDuring(callers, async () => {
+    for (const mode of ['permissive', 'strict', 'permissive', 'disable']) await mesh.apply(withMode(mode));
+  });
+  expect(statuses, mesh.lines.join('\n')).toEqual([200]);
 });

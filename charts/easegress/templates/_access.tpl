@@ -138,6 +138,12 @@
   verbs: [list, watch]
 {{- end }}
 {{- if (.Values.mesh).enabled }}
+# Without this rule, sidecars cannot connect without token reviews.
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [get]
+{{- end }}
+{{- if (.Values.mesh).enabled }}
 # Without this rule, ServiceMeshes get no conditions.
 - apiGroups: [easegress.megaease.com]
   resources: [servicemeshes/status]
@@ -204,6 +210,13 @@
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create, patch]
+{{- if (.Values.mesh).enabled }}
+# Without this rule, sidecars get no certificates.
+- apiGroups: ['']
+  resources: [secrets, configmaps]
+  resourceNames: ['{{ include "easegress.fullname" . }}-mesh-ca']
+  verbs: [list, watch, update]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.cluster" -}}

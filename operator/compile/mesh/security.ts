@@ -15,8 +15,9 @@ export function connectionTo({ service, mode, source }: ServiceClaim): Partial<U
   return { endpointScheme: 'https', tls: meshUpstreamTls(ids) };
 }
 
+/** With `disable` it still accepts TLS, because callers may learn of another mode before or after the receiver. */
 export function incomingTls({ mode }: ServiceClaim): Pick<ListenerContent, 'meshTls'> {
-  return mode === 'disable' ? {} : { meshTls: mode };
+  return { meshTls: mode === 'strict' ? 'strict' : 'permissive' };
 }
 
 /** Servers disagree on the meaning of dot segments, so such a path could lead out of the allowed ones. */

@@ -160,8 +160,7 @@ class RingKeeper implements ClusterAuthority {
     } finally {
       this.turning = false;
       this.cancelLook();
-      const { clock, overlapMs = tenMinutes } = this.options;
-      if (!this.ended) this.cancelLook = clock.timer(Math.min(lookMs, overlapMs), () => void this.turn());
+      if (!this.ended) this.cancelLook = this.options.clock.timer(lookMs, () => void this.turn());
     }
   }
 

@@ -82,6 +82,7 @@ spec:
             {{- end }}
             {{- if (.Values.mesh).enabled }}
             - --mesh=true
+            - --mesh-certificate-lifetime={{ .Values.mesh.certificateLifetime | default "24h" }}
             {{- end }}
             {{- if include "easegress.injection" . }}
             - {{ printf "--mesh-sidecar=%s" (include "easegress.sidecar" . | replace "$" "\\u0024") | quote }}
