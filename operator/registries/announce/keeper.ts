@@ -74,7 +74,7 @@ export class AnnouncementKeeper implements AsyncDisposable {
   private async keep(link: Link, onProgress: () => void): Promise<undefined> {
     const { owner, onRound, compareMs = productCompareMs } = this.options;
     const announcer = await this.options.announcer();
-    let compareAt = 0;
+    let [compareAt, refusals] = [0, 0];
     while (!link.signal.aborted) {
       this.wake = new AbortController();
       if (this.clock.now() >= compareAt) {
@@ -85,7 +85,9 @@ export class AnnouncementKeeper implements AsyncDisposable {
       if (link.signal.aborted) break;
       onProgress();
       onRound(refusal);
-      await link.pause(Math.max(1, compareAt - this.clock.now()), this.wake.signal);
+      refusals = refusal === null ? 0 : refusals + 1;
+      const retryMs = refusals === 0 ? compareMs : backOffMs(refusals, Math.random);
+      await link.pause(Math.max(1, Math.min(retryMs, compareAt - this.clock.now())), this.wake.signal);
       await link.pause(restMs);
     }
     return undefined;
