@@ -48,7 +48,7 @@ const world = await startWorld({ manifests: { 'all.yaml': files(pod.port) }, thr
 
 afterAll(async () => {
   for (const each of [world, etcd]) await each[Symbol.asyncDispose]();
-  for (const each of [a, b, pod, moved, spare]) each.close();
+  for (const each of [a, b, pod, moved, spare]) each[Symbol.dispose]();
 });
 
 async function answers(path: string, count: number): Promise<string> {
