@@ -2,6 +2,7 @@
 // stand-in or a real agent.
 
 import { EventEmitter, once } from 'node:events';
+import { crc32 } from 'node:zlib';
 import { type Fields, fieldsOf, itemsOf, textOf } from '#operator/registries/metadata.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
@@ -10,6 +11,9 @@ export interface ConsulServer extends RegistryServer {
   /** Writes a service and its checks to the catalog. */
   register(entry: Fields): Promise<void>;
 }
+
+/** Consul slows down with thousands of services on one node. */
+const nodeOf = (service: string): string => `node-${crc32(service) % 500}`;
 
 export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | typeof Symbol.asyncDispose> {
   const send = async (path: string, body?: object): Promise<unknown> => {
@@ -28,10 +32,10 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
     put(service, { id, address, port: Port, routable = true }) {
       const ID = `${service}#${id}`;
       const Check = { CheckID: ID, Name: 'alive', ServiceID: ID, Status: routable ? 'passing' : 'critical' };
-      return register({ Service: { ID, Service: service, Address: address, Port }, Check });
+      return register({ Node: nodeOf(service), Service: { ID, Service: service, Address: address, Port }, Check });
     },
     remove: async (service, id) =>
-      void (await send('catalog/deregister', { Node: 'apps', ServiceID: `${service}#${id}` })),
+      void (await send('catalog/deregister', { Node: nodeOf(service), ServiceID: `${service}#${id}` })),
     async list(service) {
       const services = (await entries(service)).map((entry) => fieldsOf(fieldsOf(entry)['Service']));
       return services.map(({ Address, Port }) => `${textOf(Address)}:${textOf(Port)}`);
