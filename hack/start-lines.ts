@@ -1,6 +1,7 @@
 // What `npm start` prints about compiled units: a line per route, and requests to try.
 
 import { nameHeader } from '#operator/compile/functions/functions.ts';
+import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import { hostText } from '#proxy/contract/host-text.ts';
 import type { AnyUnit, HostMatch, PathContent, RuleContent } from '#proxy/contract/units.ts';
 
@@ -73,7 +74,7 @@ function routesOf(units: readonly AnyUnit[]): Route[] {
   return units.flatMap((owner) => {
     if (owner.kind !== 'owner') return [];
     const listener = byName.get(owner.content.listener);
-    if (listener?.kind !== 'listener') return [];
+    if (listener?.kind !== 'listener' || isSidecarListener(listener.name)) return [];
     const { port, protocol } = listener.content;
     return owner.content.rules.flatMap((name) => {
       const rule = byName.get(name);

@@ -12,6 +12,7 @@ import { join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { startOperator, type Operator } from '#operator/main.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
+import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import { createLogger } from '#proxy/process/logger.ts';
 import { onShutdown } from '#proxy/process/shutdown.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
@@ -207,7 +208,7 @@ function welcome(operator: Operator, children: readonly Child[], files: string):
 function listenerPorts(operator: Operator): Set<number> {
   const ports = new Set<number>();
   for (const { unit } of operator.control.compiler.units().values()) {
-    if (unit.kind === 'listener') ports.add(unit.content.port);
+    if (unit.kind === 'listener' && !isSidecarListener(unit.name)) ports.add(unit.content.port);
   }
   return ports;
 }

@@ -1,6 +1,7 @@
 // The rows of sidecars on the page of limits.
 
 import { sidecarShares } from '#operator/publish/sidecar-sessions.ts';
+import { meshBounds } from '#operator/resources/service-mesh.ts';
 import { instanceBounds } from '#operator/sidecars/instances.ts';
 import { mostPeers } from '#proxy/sidecar/call-metrics.ts';
 
@@ -17,6 +18,12 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       `${count(instanceBounds.perService)}; ${count(instanceBounds.all)}`,
       'none',
       'new ones get no calls (`easegress_operator_mesh_instances_refused_total`)',
+    ],
+    [
+      'services of a ServiceMesh; canaries of a namespace; entries in `calls` and `allow` of a service',
+      [meshBounds.services, meshBounds.canaries, meshBounds.calls, meshBounds.allow].map(count).join('; '),
+      'none',
+      '`InvalidField`: none of its services is served; a namespace may have several ServiceMeshes',
     ],
     ['callers or called pools with their own metrics in a sidecar', count(mostPeers), 'none', 'they count as `other`'],
   ];

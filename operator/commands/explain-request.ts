@@ -3,6 +3,7 @@
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { ExplainedUpstream, Explanation, Question } from '#proxy/contract/explanation.ts';
+import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import type { AnyUnit, Unit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
 import { callsOf, type FunctionCall } from './function-calls.ts';
@@ -38,7 +39,9 @@ export function askListeners(
   explain: Explain,
 ): ListenerAnswer[] {
   const { place, method, headers, ip, portOffset = 0, publicPorts } = request;
-  const listeners = [...units.values()].filter((unit) => unit.kind === 'listener');
+  const listeners = [...units.values()]
+    .filter((unit) => unit.kind === 'listener')
+    .filter(({ name }) => !isSidecarListener(name));
   const publicOf = (unit: Unit<'listener'>): number => publicPorts?.get(portOf(unit)) ?? portOf(unit);
   const at = (port: number | null): Unit<'listener'>[] =>
     listeners.filter((unit) => suits(unit, { ...place, port: port === publicOf(unit) ? null : port }));

@@ -2,12 +2,14 @@
 // pipeline and to which endpoints. The objects are compiled here and the proxy's own router is asked, which is handed in,
 // because this half of the product does not know the other one. Without a port every listener is asked.
 
+import { z } from 'zod';
 import { ipVersion } from '#proxy/primitives/ip.ts';
 import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/contract/explanation.ts';
 import type { StatesPage } from '#proxy/contract/live-state.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { commandFields, readArguments, settingField } from './arguments.ts';
+import { askSidecars } from './explain-call.ts';
 import {
   askListeners,
   concernedObjects,
@@ -35,6 +37,7 @@ export const explainFields = {
   ...commandFields,
   method: settingField('GET', 'method of the request'),
   ip: settingField('127.0.0.1', 'address of the client').refine((text) => ipVersion(text) !== 0, 'an IP address'),
+  from: z.string().default('').describe('service of the mesh that makes the request, such as orders or shop/orders'),
   debug: debugAddresses.describe(
     'debug address of an operator such as 127.0.0.1:9092, to show open breakers, ejected servers, caches and limits',
   ),
@@ -51,7 +54,7 @@ interface Answer extends ListenerAnswer {
 
 export async function explainCommand(argv: readonly string[], terminal: Terminal, explain: Explain): Promise<number> {
   const asked = readArguments(explainFields, argv, terminal, { several: ['--header'], words: 1 });
-  const { method, ip, output } = asked.settings;
+  const { method, ip, from, output } = asked.settings;
   const place = placeOf(asked.words[0] ?? '');
   if (place === null) throw new SettingsError('missing HOST/PATH, as in `easegress explain a.test/path`');
   const headers = (asked.several.get('--header') ?? []).map(readHeader);
@@ -62,7 +65,11 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const { units, findings } = judged;
   const all = new Map([...units].map(([name, { unit }]) => [name, unit]));
   const request = { place, method, headers, ip, publicPorts: publicPortsOf(input.objects, input.compiler) };
-  const shown = askListeners(all, request, explain).map((answer): Answer => ({
+  const answers =
+    from === ''
+      ? askListeners(all, request, explain)
+      : askSidecars(all, { from, request, objects: input.objects }, explain);
+  const shown = answers.map((answer): Answer => ({
     ...answer,
     hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],
     findings: concerned(answer, findings),
@@ -70,7 +77,8 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   }));
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
   const none = `nothing listens${where}; no object defines a listener for it`;
-  const stated = shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, judged);
+  const stated =
+    from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, judged);
   const text = (): string => {
     const said = shown.length === 0 ? `${none}\n` : shown.map((one) => textOf(one, method, terminal.now())).join('\n');
     return stated.length === 0
@@ -78,7 +86,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
       : `${said}\n${lines(['objects that name the host', ...stated.map((line) => `  ${line}`)])}`;
   };
   terminal.out(printed(output, { method, answers: shown, stated }, text));
-  return isWell(shown) ? 0 : 1;
+  return (from === '' ? isWell(shown) : shown.every(isServed)) ? 0 : 1;
 }
 
 async function readLive(addresses: readonly string[]): Promise<StatesPage | null> {

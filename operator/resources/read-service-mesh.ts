@@ -10,13 +10,19 @@ export function readServiceMesh(raw: unknown): Reading<ServiceMeshSpec> {
   const { value, findings } = readFields(serviceMeshSchema, raw, { at: ['spec'] });
   if (value === null) return { value, findings };
   const all = [
-    ...findings,
+    ...findings.map(strictInGrants),
     ...repeated(value.services, 'services'),
     ...repeated(value.canaries, 'canaries'),
     ...value.services.flatMap((service, index) => [...serviceFindings(service, value, ['spec', 'services', index])]),
     ...value.canaries.flatMap((canary, index) => [...canaryFindings(canary, ['spec', 'canaries', index])]),
   ];
   return { value: all.some(isError) ? null : value, findings: all };
+}
+
+/** Any unknown field of an entry in `allow`, such as `path`, was probably meant to narrow it. */
+function strictInGrants(finding: Finding): Finding {
+  const isInGrant = finding.code === 'UnknownField' && finding.path[3] === 'allow';
+  return isInGrant ? { ...finding, code: 'UnknownProtectingField' } : finding;
 }
 
 function* repeated(entries: readonly { readonly name: string }[], field: string): Generator<Finding> {
@@ -32,6 +38,11 @@ function* serviceFindings(service: MeshService, { mtls }: ServiceMeshSpec, at: F
   yield* balancingFindings(service, at);
   for (const [path, message] of rateLimiter === undefined ? [] : (rateLimiterSchema.check?.(rateLimiter) ?? [])) {
     yield invalid([...at, 'resilience', 'rateLimiter', ...splitPath(path)], message);
+  }
+  for (const [index, { scope }] of (rateLimiter?.policies ?? []).entries()) {
+    if (scope !== 'fleet') continue;
+    const message = 'sidecars do not share their counts; remove `scope`, and set the limit of one instance';
+    yield invalid([...at, 'resilience', 'rateLimiter', 'policies', index, 'scope'], message);
   }
   const narrow = allow.findIndex(({ methods, pathRegex }) => methods.length > 0 || pathRegex !== undefined);
   if (narrow === -1 || mtls.mode === 'strict') return;

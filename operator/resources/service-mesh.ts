@@ -17,6 +17,8 @@ import { circuitBreakerSchema, retrySchema } from './resilience.ts';
 /** Every service of the mesh may call the services of this tenant. */
 export const globalTenant = 'global';
 
+export const meshBounds = { services: 2000, canaries: 32, calls: 1000, allow: 64 } as const;
+
 const label = '[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?';
 
 function matching(description: string, pattern: string, expected: string) {
@@ -95,10 +97,10 @@ const serviceSchema = z.strictObject({
     .optional(),
   calls: list(
     referenceField('A service: `stock`, or `NAMESPACE/stock`. `*` stands for all that admit it in a namespace.'),
-    1000,
+    meshBounds.calls,
     'Services that its sidecars know. Default: `*`, all in its own namespace that admit it.',
   ).optional(),
-  allow: list(allowSchema, 64, 'Callers besides those of its own tenant.').default([]),
+  allow: list(allowSchema, meshBounds.allow, 'Callers besides those of its own tenant.').default([]),
   protocol: z
     .enum(['http1', 'http2'])
     .meta({ description: 'Protocol that the application serves. Use `http2` for gRPC.' })
@@ -155,8 +157,8 @@ export const serviceMeshSchema = z.strictObject({
     })
     .meta({ description: 'Mutual TLS of calls to these services.' })
     .default({ mode: 'strict' }),
-  services: list(serviceSchema, 2000, 'Services in the namespace of this object.').default([]),
-  canaries: list(canarySchema, 32, 'Canaries of services in this namespace.').default([]),
+  services: list(serviceSchema, meshBounds.services, 'Services in the namespace of this object.').default([]),
+  canaries: list(canarySchema, meshBounds.canaries, 'Canaries of services in this namespace.').default([]),
   canaryHeader: headerName('Header that carries the colour of requests to these services.').default(
     'X-Mesh-Service-Canary',
   ),
@@ -167,7 +169,10 @@ export type MeshService = z.infer<typeof serviceSchema>;
 export type MeshCanary = z.infer<typeof canarySchema>;
 export type MeshTlsMode = ServiceMeshSpec['mtls']['mode'];
 
-export function accountsOf({ name, serviceAccounts }: MeshService): readonly string[] {
+export function accountsOf({
+  name,
+  serviceAccounts,
+}: Pick<MeshService, 'name' | 'serviceAccounts'>): readonly string[] {
   return serviceAccounts ?? [name];
 }
 

@@ -14,6 +14,7 @@ import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } 
 import { ExpiryWatch } from './expiry.ts';
 import type { GatewayApiStatus } from './gateway/describe.ts';
 import { FactsIndex } from './gateway/facts-index.ts';
+import { meshConditions } from './mesh.ts';
 import { UnitIndex } from './unit-index.ts';
 
 export interface Described {
@@ -175,7 +176,8 @@ export function createStatusTable(
           special !== undefined
             ? special.describe(key, { ...input, previous: stored(key) })
             : facts.describe(key, input);
-        const status: ObjectStatus = { object, diagnostics, ...(own ?? { conditions: conditionsOf(input) }) };
+        const usual = object.kind === 'ServiceMesh' ? meshConditions : conditionsOf;
+        const status: ObjectStatus = { object, diagnostics, ...(own ?? { conditions: usual(input) }) };
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);
         changed.set(key, status);

@@ -42,6 +42,10 @@ export function sidecarListener(service: MeshServiceName, side: SidecarSide): st
   return `listener/${sidecarAudience(service)}/${side}`;
 }
 
+export function isSidecarListener(unit: string): boolean {
+  return /^listener\/mesh\/[^/]+\/[^/]+\/(?:incoming|outgoing)$/.test(unit);
+}
+
 /** The topic on which a sidecar outside Kubernetes announces its instance. */
 export const instanceTopic = 'instance';
 

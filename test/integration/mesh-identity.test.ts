@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
-import { request } from 'node:https';
+import { request, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -15,7 +15,13 @@ import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support
 const shop = { namespace: 'shop' };
 
 function manifests(mode = 'strict'): string {
-  const services = [{ name: 'orders' }, { name: 'stock' }, { name: 'rates', tenant: 'other' }];
+  const allow = mode === 'strict' ? [{ from: ['partner'], methods: ['GET'], pathRegex: '/public/.*' }] : [];
+  const services = [
+    { name: 'orders' },
+    { name: 'stock', allow },
+    { name: 'rates', tenant: 'other' },
+    { name: 'partner', tenant: 'other' },
+  ];
   const head = { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'ServiceMesh' };
   return JSON.stringify({ ...head, metadata: { name: 'mesh', ...shop }, spec: { mtls: { mode }, services } });
 }
@@ -45,7 +51,7 @@ function incoming({ sidecar }: MeshInstance) {
 }
 
 /** Resolves with the status, or the code of the error. */
-function dial(instance: MeshInstance, tls: ConnectionOptions): Promise<number | string | undefined> {
+function dial(instance: MeshInstance, tls: RequestOptions & ConnectionOptions): Promise<number | string | undefined> {
   return new Promise((resolve) => {
     request({ ...incoming(instance), ...tls, agent: false }, (response) => resolve(response.resume().statusCode))
       .on('error', (error: NodeJS.ErrnoException) => resolve(error.code))
@@ -99,6 +105,12 @@ describe('a strict mesh', () => {
 
   it('authorises by the certificate, whatever the caller’s own sidecar would do', async () => {
     expect(await dial(stock, await certify(mesh, 'shop/rates'))).toBe(404);
+  });
+
+  it('limits a caller that avoids its own sidecar to the allowed methods and paths (M9)', async () => {
+    const partner = await certify(mesh, 'shop/partner');
+    const requests = [{ path: '/public/a' }, { path: '/public/a', method: 'POST' }, { path: '/private' }];
+    expect(await Promise.all(requests.map((one) => dial(stock, { ...partner, ...one })))).toEqual([200, 403, 403]);
   });
 
   it('does not let a session replace the certificate', async () => {

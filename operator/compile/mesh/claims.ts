@@ -5,6 +5,7 @@ import type { Origin } from '#proxy/contract/units.ts';
 import type { ParentRef } from '#operator/resources/gateway/shared.ts';
 import {
   accountsOf,
+  meshBounds,
   type MeshCanary,
   type MeshService,
   type MeshTlsMode,
@@ -105,10 +106,11 @@ export function meshService(read: Reader, namespace: string, name: string): Serv
   return read.get(meshServices, `${namespace}/${name}`)?.first()?.value ?? null;
 }
 
-/** The canaries of a namespace, in the order in which their rules are tried. */
+/** The canaries of a namespace, in the order in which their rules are tried. The last ones above the bound are left out. */
 export function canariesOf(read: Reader, namespace: string): CanaryClaim[] {
   const all = Array.from(read.get(meshCanaries, namespace)?.entries() ?? [], ([, claim]) => claim);
   return all
     .filter(({ canary }, index) => canary.name !== all[index - 1]?.canary.name)
-    .toSorted((a, b) => a.canary.priority - b.canary.priority);
+    .toSorted((a, b) => a.canary.priority - b.canary.priority)
+    .slice(0, meshBounds.canaries);
 }

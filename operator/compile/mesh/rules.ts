@@ -1,19 +1,26 @@
 // The rule by which sidecars call a mesh service: its host names, and its routes if it has any. All callers share it.
 
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { HostMatch, PathContent } from '#proxy/contract/units.ts';
 import { emit, type Output, sameOutput, type Source } from '../emit.ts';
 import type { CellKind } from '../graph.ts';
+import { isTooLarge, sizeFinding } from '../unit-size.ts';
 import { meshRoutes, meshService } from './claims.ts';
 import { answer, compileFilters } from './pipeline.ts';
 import { meshRouteCell, orderedPaths } from './routes.ts';
 import { meshPipeline } from './target.ts';
 
+interface MeshRule extends Output {
+  /** For the ServiceMesh: its routes are too large, so it answers 503. */
+  readonly excess?: Diagnostic;
+}
+
 /** Key: `namespace/service/local`, or `…/remote` for callers in other namespaces, which cannot use the short name. */
-export const meshRuleCell: CellKind<Output> = {
+export const meshRuleCell: CellKind<MeshRule> = {
   name: 'mesh-rule',
   level: 8,
-  same: sameOutput,
+  same: (before, after) => sameOutput(before, after) && before.excess?.message === after.excess?.message,
   compute(key, read) {
     const [namespace = '', name = '', reach] = key.split('/');
     const source = meshService(read, namespace, name)?.source;
@@ -39,10 +46,11 @@ export const meshRuleCell: CellKind<Output> = {
       source,
     });
     const paths = [...orderedPaths(routes), { ...openPath, pipeline: unmatched.name }];
-    return {
-      units: [rule(paths, [source, ...routes.map((route) => route.source)]), ...unmatched.units],
-      diagnostics: [],
-    };
+    const whole = rule(paths, [source, ...routes.map((route) => route.source)]);
+    if (!isTooLarge(whole)) return { units: [whole, ...unmatched.units], diagnostics: [] };
+    const stated = { what: `the rule for all routes of service ${name}`, remedy: 'use fewer matches or backends' };
+    const excess = sizeFinding(whole, { object: source.origin, path: '' }, stated);
+    return { units: [rule([openPath], [source])], diagnostics: [], excess };
   },
 };
 

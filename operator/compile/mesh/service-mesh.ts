@@ -6,13 +6,20 @@
 
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
-import { globalTenant, type MeshCanary, type MeshService, referredService } from '#operator/resources/service-mesh.ts';
+import {
+  globalTenant,
+  meshBounds,
+  type MeshCanary,
+  type MeshService,
+  referredService,
+} from '#operator/resources/service-mesh.ts';
 import { type Output, sameOutput } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { objects, type Parsed } from '../inputs.ts';
 import { canariesOf, meshService } from './claims.ts';
 import { admits, directoryCell, servicesNamed } from './directory.ts';
 import { missingSidecarCell } from './pods.ts';
+import { meshRuleCell } from './rules.ts';
 import { targetCell } from './target.ts';
 
 type Found = readonly [code: DiagnosticCode, field: string, message: string];
@@ -27,7 +34,7 @@ interface Checking {
 /** Key: the object key. */
 export const serviceMeshCell: CellKind<Output> = {
   name: 'service-mesh',
-  level: 4,
+  level: 9,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'ServiceMesh'> | null;
@@ -56,6 +63,8 @@ function* serviceFindings(checking: Checking, { name, tenant, calls = [], allow 
   for (const { code, message } of read.get(targetCell, `${namespace}/${name}`).findings) yield [code, '', message];
   const missing = read.get(missingSidecarCell, `${namespace}/${name}`);
   if (missing !== null) yield ['SidecarMissing', '', missing];
+  const { excess } = read.get(meshRuleCell, `${namespace}/${name}/local`);
+  if (excess !== undefined) yield [excess.code, '', excess.message];
   for (const [index, reference] of calls.entries()) {
     if (reference.endsWith('*')) continue;
     const [called] = servicesNamed(read, reference, namespace);
@@ -80,7 +89,10 @@ function* serviceFindings(checking: Checking, { name, tenant, calls = [], allow 
 function* canaryFindings(checking: Checking, { name, selector }: MeshCanary): Generator<Found> {
   const { read, namespace, object } = checking;
   const holder = canariesOf(read, namespace).find(({ canary }) => canary.name === name)?.source.origin.name;
-  if (holder !== object) yield conflict(`${namespace}/${holder}`, `canary ${name}`);
+  if (holder === undefined) {
+    const message = `namespace ${namespace} has more than ${meshBounds.canaries} canaries, so this one has no effect; remove some`;
+    yield ['InvalidField', '', message];
+  } else if (holder !== object) yield conflict(`${namespace}/${holder}`, `canary ${name}`);
   for (const [index, service] of selector.matchServices.entries()) {
     yield* unknown(checking, service, `.selector.matchServices[${index}]`);
   }

@@ -149,7 +149,8 @@ function running(units: WantedUnits, input: ConditionInput): Condition {
 export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[], input: ConditionInput): Description {
   const { generation } = input;
   const resolved = unless(facts.unresolved, 'ResolvedRefs', generation);
-  const served = [unless(undefined, 'Accepted', generation), resolved, routeProgrammed(input)];
+  const isOfMesh = facts.parents.every(({ index }) => parentRefs[index]?.['kind'] === 'Service');
+  const served = [unless(undefined, 'Accepted', generation), resolved, routeProgrammed(input, isOfMesh)];
   const partly = facts.dropped === undefined ? [] : [partiallyInvalid(facts.dropped, generation)];
   const entries = facts.parents.flatMap(({ index, refused = facts.refused }): EntryStatus[] => {
     const ref = parentRefs[index];
@@ -160,16 +161,25 @@ export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[],
   });
   const refusal = facts.parents.find(({ refused }) => refused !== undefined)?.refused ?? facts.refused;
   const attached = facts.refused === undefined && facts.parents.some(({ refused }) => refused === undefined);
-  const runs = attached ? served.slice(2) : [notServed('No Gateway accepts the route.', generation)];
+  const runs = attached
+    ? served.slice(2)
+    : [notServed(`No ${isOfMesh ? 'service' : 'Gateway'} accepts the route.`, generation)];
   return {
     conditions: [unless(refusal, 'Accepted', generation), resolved, ...runs],
     gatewayApi: { kind: 'parents', entries },
   };
 }
 
-function routeProgrammed(input: ConditionInput): Condition {
+function routeProgrammed(input: ConditionInput, isOfMesh: boolean): Condition {
   const errors = input.diagnostics.filter(({ severity }) => severity === 'error');
   const found = programmed(input, errors);
+  if (isOfMesh && (found.reason === conditionReasons.unused || found.reason === conditionReasons.noProxy)) {
+    return {
+      ...found,
+      reason: conditionReasons.noProxy,
+      message: "No sidecar that calls the route's services is connected.",
+    };
+  }
   if (found.reason !== conditionReasons.unused) return found;
   return input.units.size === 0
     ? { ...found, message: 'None of the listeners that the route is attached to serves it.' }

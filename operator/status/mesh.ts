@@ -1,0 +1,14 @@
+// The conditions of a ServiceMesh. It is run by sidecars, so the gateway's proxies say nothing about it.
+
+import { type Condition, type ConditionInput, conditionReasons, conditionsOf, holdsAny } from './conditions.ts';
+
+export function meshConditions(input: ConditionInput): readonly Condition[] {
+  const { units, acks } = input;
+  if (units.size === 0 || acks.sessions.some((session) => holdsAny(session, units))) return conditionsOf(input);
+  const { noProxy, unused } = conditionReasons;
+  return conditionsOf(input).map((condition) =>
+    condition.reason === unused || condition.reason === noProxy
+      ? { ...condition, reason: noProxy, message: 'No sidecar of its services is connected.' }
+      : condition,
+  );
+}
