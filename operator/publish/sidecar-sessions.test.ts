@@ -44,6 +44,7 @@ describe('the session of a sidecar', () => {
     const [acks] = sessions.acks().sessions;
     expect(session?.view.has('owner/foreign')).toBe(true);
     expect([acks?.noProxy, acks?.holds(own), acks?.holds('owner/foreign')]).toEqual([true, true, false]);
+    expect([...(acks?.names?.() ?? [])]).toEqual([own, 'owner/foreign']);
   });
 
   it('is only heard about a valid instance of its own service', () => {
@@ -63,7 +64,7 @@ describe('the session of a sidecar', () => {
   it('reaches status in one batch with the others', () => {
     const { clock, changes, join } = operator();
     for (let n = 0; n < 20; n++) join(orders);
-    clock.advance(50);
+    clock.advance(200);
     expect(changes).toEqual([[own, 'owner/foreign']]);
   });
 

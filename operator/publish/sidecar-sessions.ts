@@ -14,7 +14,7 @@ import type { View } from './view.ts';
 
 /** Shares of all sessions that an operator accepts. */
 export const sidecarShares = { all: 0.9, namespace: 0.5 };
-const batchMs = 50;
+const batchMs = 200;
 
 interface SidecarKit {
   readonly clock: Clock;

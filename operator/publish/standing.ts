@@ -13,13 +13,14 @@ export function roleOf(audiences: readonly string[]): SessionRole {
   return isSidecar(audiences) ? 'sidecars' : 'proxies';
 }
 
-export function standingOf(view: View): Pick<SessionAcks, 'noProxy' | 'holds'> {
+export function standingOf(view: View): Pick<SessionAcks, 'noProxy' | 'holds' | 'names'> {
   const role = roleOf(view.audiences);
   if (role === 'proxies') return { holds: (unit) => view.has(unit) };
   if (role === 'runners') return { noProxy: true, holds: (unit) => view.has(unit) };
   const own = serviceOfSidecar(view.audiences)?.namespace;
   return {
     noProxy: true,
+    names: () => view.names(),
     holds: (unit) => view.unit(unit)?.unit.origins.some(({ namespace }) => namespace === own) === true,
   };
 }

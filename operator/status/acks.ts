@@ -19,6 +19,8 @@ export interface SessionAcks {
   readonly quarantined: boolean;
   /** Whether the view that the session is meant to have contains the unit. */
   readonly holds: (unit: string) => boolean;
+  /** Of a sidecar: all units that it may hold. They are few, while its ServiceMesh can have thousands. */
+  readonly names?: () => Iterable<string>;
   /** Inputs of the unit that the proxy has said it runs (operator/compile/result.ts); undefined = none yet. */
   readonly applied: (unit: string) => string | undefined;
   /** Units of its last ack that it refused. Such a unit may still run in an older build. */

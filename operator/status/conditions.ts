@@ -172,14 +172,15 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
 }
 
 export function holdsAny(session: SessionAcks, units: WantedUnits): boolean {
-  for (const name of units.keys()) if (session.holds(name)) return true;
+  for (const name of session.names?.() ?? units.keys()) if (units.has(name) && session.holds(name)) return true;
   return false;
 }
 
 /** Whether a session runs what it should of these units, in their present version. */
 export function runsAll(session: SessionAcks, units: WantedUnits): boolean {
-  for (const [name, inputs] of units) {
-    if (!session.holds(name)) continue;
+  for (const name of session.names?.() ?? units.keys()) {
+    const inputs = units.get(name);
+    if (inputs === undefined || !session.holds(name)) continue;
     const applied = session.applied(name);
     if (inputs === null ? applied === undefined : applied !== inputs) return false;
   }

@@ -12,12 +12,15 @@ import { logFaults } from '#proxy/process/faults.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { createLogger } from '#proxy/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
+import { trimHeap } from '#proxy/process/trim.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { byServiceHeader } from './service-header.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
+
+const trimAfterMs = 3000;
 
 export interface Sidecar extends Proxy {
   /** The port of a listener; null while the sidecar does not listen there. */
@@ -89,6 +92,8 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
   await using sidecar = await startSidecar(settings, log);
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
+  // The first view and the key leave garbage, which an idle process would keep.
+  void sidecar.identity.certified.then(() => setTimeout(trimHeap, trimAfterMs).unref());
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
   log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');
   await sidecar.drain();

@@ -60,7 +60,7 @@ export async function measureManySidecars(parent: string, factor: number): Promi
   const [ca, token] = [read('ca.pem'), read('token')];
   await using run = new AsyncDisposableStack();
   const all: Simulated[] = [];
-  const began = performance.now();
+  const atStart = cpuMicros(pid);
   for (let service = 0; service < serviceCount; service++) {
     const headers = { [serviceClaimHeader]: `default/s${service}` };
     for (let n = 0; n < instanceCount; n++) {
@@ -69,7 +69,7 @@ export async function measureManySidecars(parent: string, factor: number): Promi
     await Promise.all(all.slice(-instanceCount).map(({ client }) => client.status));
   }
   await until('all sidecars have their views', () => all.every(({ changedAt }) => changedAt > 0));
-  const joinMs = performance.now() - began;
+  const joinSeconds = (cpuMicros(pid) - atStart) / 1e6;
   await sleep(2000);
   const before = cpuMicros(pid);
   await sleep(heartbeatMs);
@@ -101,7 +101,7 @@ export async function measureManySidecars(parent: string, factor: number): Promi
   const mb = peakMb(pid);
   return tableOf(`${all.length.toLocaleString('en')} sidecars`, [
     ['peak memory of the operator', '< 1 GB', `${mb.toFixed(0)} MB`, mb < 1024],
-    ['until all have connected and have their views', '', `${(joinMs / 1000).toFixed(1)} s`, true],
+    ['CPU of the operator until all have connected and have their views', '', `${joinSeconds.toFixed(1)} s`, true],
     ['CPU of the operator without changes', '', `${idleShare.toFixed(1)} % of a core`, true],
     ...edited,
     ...left,
