@@ -16,6 +16,9 @@ import { trimHeap } from '#proxy/process/trim.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
+import { openRegistry } from './registry/open.ts';
+import { byServicePort } from './registry/ports.ts';
+import type { Relayed } from './registry/service-port.ts';
 import { byServiceHeader } from './service-header.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
@@ -25,6 +28,8 @@ const trimAfterMs = 3000;
 export interface Sidecar extends Proxy {
   /** The port of a listener; null while the sidecar does not listen there. */
   portOf(side: SidecarSide): number | null;
+  /** The port of the emulated registry; null = it is off. */
+  readonly registryPort: number | null;
   /** Why it cannot serve yet, or null. */
   notReady(): string | null;
 }
@@ -36,13 +41,17 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const sink = new SidecarSink(settings);
   const outgoing = sidecarListener(service, 'outgoing');
   const calls = new CallMetrics(service);
+  const relayed: Relayed = new Map();
   const proxy = run.use(
     await startProxy(
       { ...settings, stateDir: unitsFolder(settings) },
       {
         log,
-        hooks: { observer: calls, around: (listener, next) => (listener === outgoing ? byServiceHeader(next) : next) },
         sidecar: { member: service, stateDir: settings.stateDir },
+        hooks: {
+          observer: calls,
+          around: (listener, next) => (listener === outgoing ? byServicePort(relayed, byServiceHeader(next)) : next),
+        },
         sink: (runtime) => sink.before(runtime),
         notReady: (runtime) => unserved(runtime, settings),
       },
@@ -53,6 +62,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
   const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings) ?? identity.notReady();
 
+  const registry = run.use(await openRegistry(settings, proxy, relayed));
   const announcer =
     settings.inPod || settings.port === 0
       ? null
@@ -67,6 +77,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   let told: string | null = null;
   sink.onChange(() => {
     announcer?.tell();
+    registry?.refresh();
     const reason = runtime.notReady() === null ? unserved(runtime, settings) : null;
     if (reason !== null && reason !== told) log.warn({ reason }, 'the sidecar is not ready');
     told = reason;
@@ -76,6 +87,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   return {
     ...proxy,
     portOf,
+    registryPort: registry?.port ?? null,
     notReady,
     drain() {
       announcer?.leave();

@@ -12,6 +12,9 @@ import { addressField, listField, numberField, proxySettingsSchema, readProxySet
 import type { ProxySettings } from '#proxy/settings.ts';
 import { tracingFlags } from '#proxy/tracing-settings.ts';
 
+/** Clients of Nacos add this to the port that they are given. */
+export const nacosGrpcOffset = 1000;
+
 const { shape } = proxySettingsSchema;
 const dnsLabel = z
   .string()
@@ -41,6 +44,16 @@ const ownFlags = {
   outgoing: addressField
     .prefault(`127.0.0.1:${sidecarPorts.outgoing}`)
     .describe('address at which the application calls other services; whoever reaches it acts as the service'),
+  registry: z
+    .string()
+    .refine(
+      (text) => text === 'off' || Number(/^127\.0\.0\.1:(\d+)$/.exec(text)?.[1]) <= 65_535 - nacosGrpcOffset,
+      `off, or 127.0.0.1 and a port up to ${65_535 - nacosGrpcOffset}, such as 127.0.0.1:${sidecarPorts.registry}`,
+    )
+    .optional()
+    .describe(
+      `address at which it emulates Eureka, Consul and Nacos, or off; default: 127.0.0.1:${sidecarPorts.registry} in a Pod, else off`,
+    ),
   labels: labelsField
     .default({})
     .describe('outside Kubernetes: labels of the instance for canaries, as version=v2,zone=a'),
@@ -98,6 +111,8 @@ export type SidecarSettings = ProxySettings &
   z.infer<typeof sidecarSettingsSchema> & {
     /** Kubernetes knows the instances of a service, so the sidecar announces nothing. */
     readonly inPod: boolean;
+    /** The port of --registry; null = off. */
+    readonly registryPort: number | null;
     readonly isShared: boolean;
   };
 
@@ -112,10 +127,17 @@ export function readSidecarSettings(
     if (stated.port === 0 || stated.port !== stated[side].port) continue;
     throw new SettingsError(`--port ${stated.port} is also the port of --${side}; give one of them another port`);
   }
+  // Sidecars outside Kubernetes share the ports of their machine, so they only take these when asked.
+  const { registry = KUBERNETES_SERVICE_HOST === undefined ? 'off' : `127.0.0.1:${sidecarPorts.registry}` } = stated;
+  const registryPort = registry === 'off' ? null : addressField.parse(registry).port;
+  if (registryPort !== null && registryPort !== 0 && [0, nacosGrpcOffset].includes(stated.port - registryPort)) {
+    throw new SettingsError(`--port ${stated.port} is also a port of --registry; give one of them another port`);
+  }
   return {
     ...usual,
     ...stated,
     inPod: KUBERNETES_SERVICE_HOST !== undefined,
+    registryPort,
     threads: 0,
     // The application is one client.
     memoryShare: 100,

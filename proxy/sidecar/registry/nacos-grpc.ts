@@ -1,0 +1,176 @@
+// The naming API of Nacos over gRPC, which clients use since version 2. A client makes unary calls, and keeps one stream
+// open on the same connection. Changes of the services that it has subscribed to are pushed on that stream.
+
+import { randomUUID } from 'node:crypto';
+import { performServerHandshake, type ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { z } from 'zod';
+import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
+import { notKnownYet } from './answer.ts';
+import type { Catalog } from './catalog.ts';
+import { serviceInfo, servicePage, type ServiceQuery } from './nacos.ts';
+
+const limits = {
+  messageBytes: 1024 * 1024,
+  subscriptions: 10_000,
+  streams: 256,
+  unsentBytes: 8 * 1024 * 1024,
+} as const;
+const grpcStatus = { ok: '0', invalidArgument: '3', unimplemented: '12' } as const;
+const grpcHead = { ':status': 200, 'content-type': 'application/grpc' } as const;
+
+const name = z.string().max(1024).nullish();
+const requestBody = z.object({
+  requestId: name,
+  type: name,
+  serviceName: name,
+  groupName: name,
+  clusters: name,
+  cluster: name,
+  subscribe: z.boolean().nullish(),
+  pageNo: z.number().nullish(),
+  pageSize: z.number().nullish(),
+});
+type RequestBody = z.infer<typeof requestBody>;
+
+interface Reply {
+  readonly type: string;
+  readonly body?: object;
+}
+
+interface Subscription extends ServiceQuery {
+  /** What the client was last told; undefined = the service is not listed. */
+  port: number | undefined;
+}
+
+/** Serves the socket until it closes. */
+export function serveNacosGrpc(socket: Socket, catalog: Catalog, onRequest: () => void): void {
+  const session = performServerHandshake(socket, { settings: { maxConcurrentStreams: limits.streams } });
+  // The socket was accepted paused, and the session does not start reading by itself.
+  socket.read(0);
+  const client = new Client(catalog);
+  const listening = catalog.onChange(() => client.push());
+  // The client connects again, and repeats its subscriptions.
+  session.on('error', () => {}).once('close', () => listening[Symbol.dispose]());
+  session.on('stream', (stream, { ':path': path }) => {
+    stream.on('error', () => {});
+    if (path === '/BiRequestStream/requestBiStream') client.takePushStream(stream);
+    else if (path === '/Request/request') {
+      onRequest();
+      answerCall(stream, client);
+    } else refuse(stream, grpcStatus.unimplemented, 'the sidecar only emulates the naming API of Nacos');
+  });
+}
+
+function answerCall(stream: ServerHttp2Stream, client: Client): void {
+  const reader = new FrameReader(limits.messageBytes);
+  stream.on('data', (chunk: Buffer) => {
+    if (stream.headersSent) return;
+    try {
+      const [payload] = reader.push(chunk);
+      if (payload === undefined) return;
+      const frame = encodeFrame(client.answer(payload));
+      begin(stream);
+      stream.end(frame);
+    } catch {
+      refuse(stream, grpcStatus.invalidArgument, 'the message is not a valid request of Nacos');
+    }
+  });
+  stream.once('end', () => refuse(stream, grpcStatus.invalidArgument, 'the call has no complete message'));
+}
+
+function begin(stream: ServerHttp2Stream): void {
+  stream.respond(grpcHead, { waitForTrailers: true });
+  stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': grpcStatus.ok }));
+}
+
+function refuse(stream: ServerHttp2Stream, status: string, message: string): void {
+  if (stream.headersSent || stream.destroyed || stream.closed) return;
+  stream.respond({ ...grpcHead, 'grpc-status': status, 'grpc-message': message }, { endStream: true });
+}
+
+class Client {
+  private readonly catalog: Catalog;
+  private readonly subscriptions = new Map<string, Subscription>();
+  private pushStream: ServerHttp2Stream | null = null;
+  private pushes = 0;
+
+  constructor(catalog: Catalog) {
+    this.catalog = catalog;
+  }
+
+  /** The client only sends its set-up and acknowledgements there, which need no answer. */
+  takePushStream(stream: ServerHttp2Stream): void {
+    if (stream.destroyed || stream.closed) return;
+    this.pushStream = stream;
+    begin(stream);
+    stream.once('end', () => stream.end()).resume();
+    this.push();
+  }
+
+  answer(payload: Payload): Payload {
+    const request = requestBody.parse(payload.body);
+    const { type, body } = this.reply(payload.type, request);
+    return { type, body: { resultCode: 200, errorCode: 0, requestId: request.requestId, ...body } };
+  }
+
+  push(): void {
+    const { pushStream: stream, catalog } = this;
+    if (stream?.writable !== true) return;
+    if (stream.writableLength > limits.unsentBytes) return stream.session?.destroy();
+    for (const subscription of this.subscriptions.values()) {
+      const info = serviceInfo(catalog, subscription);
+      const port = catalog.find(info.name)?.port;
+      if (port === subscription.port) continue;
+      subscription.port = port;
+      const body = { requestId: String(++this.pushes), serviceInfo: info };
+      stream.write(encodeFrame({ type: 'NotifySubscriberRequest', body }));
+    }
+  }
+
+  private reply(type: string, request: RequestBody): Reply {
+    switch (type) {
+      case 'ServerCheckRequest':
+        return { type: 'ServerCheckResponse', body: { connectionId: randomUUID(), supportAbilityNegotiation: false } };
+      case 'HealthCheckRequest':
+        return { type: 'HealthCheckResponse' };
+      case 'InstanceRequest':
+      case 'PersistentInstanceRequest':
+        return { type: 'InstanceResponse', body: { type: request.type } };
+      case 'BatchInstanceRequest':
+        return { type: 'BatchInstanceResponse', body: { type: request.type } };
+      case 'ServiceListRequest':
+      case 'ServiceQueryRequest':
+      case 'SubscribeServiceRequest':
+        return this.catalog.isKnown ? this.lookUp(type, request) : failure(500, notKnownYet);
+      default:
+        return failure(501, `The sidecar only emulates the service discovery of Nacos, not ${type.slice(0, 100)}.`);
+    }
+  }
+
+  private lookUp(type: string, request: RequestBody): Reply {
+    const { catalog, subscriptions } = this;
+    if (type === 'ServiceListRequest') {
+      const { count, names } = servicePage(catalog, request.pageNo ?? 1, request.pageSize ?? 0);
+      return { type: 'ServiceListResponse', body: { count, serviceNames: names } };
+    }
+    const { serviceName, groupName, clusters, cluster } = request;
+    const query = { serviceName: serviceName ?? '', groupName, clusters: clusters ?? cluster };
+    const info = serviceInfo(catalog, query);
+    if (type === 'ServiceQueryRequest') return { type: 'QueryServiceResponse', body: { serviceInfo: info } };
+
+    const key = JSON.stringify([info.groupName, info.name, query.clusters ?? '']);
+    subscriptions.delete(key);
+    if (request.subscribe === true) {
+      if (subscriptions.size >= limits.subscriptions) {
+        return failure(429, `A connection may have ${limits.subscriptions} subscriptions.`);
+      }
+      subscriptions.set(key, { ...query, port: catalog.find(info.name)?.port });
+    }
+    return { type: 'SubscribeServiceResponse', body: { serviceInfo: info } };
+  }
+}
+
+function failure(errorCode: number, message: string): Reply {
+  return { type: 'ErrorResponse', body: { resultCode: 500, errorCode, message } };
+}

@@ -1,0 +1,265 @@
+// The registry that a sidecar emulates, asked as the clients of Eureka, Consul and Nacos ask it.
+// test/registries/spring-cloud.test.ts has the real clients.
+
+import { once } from 'node:events';
+import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { buffer, text } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
+import { readSidecarSettings } from '#proxy/sidecar/settings.ts';
+import { callPort, startMesh, type CallOptions, type Mesh, type MeshInstance } from '../support/mesh.ts';
+
+const manifests = (stockTenant = 't1'): string => `
+apiVersion: easegress.megaease.com/v1alpha1
+kind: ServiceMesh
+metadata: { name: shop }
+spec:
+  services:
+    - { name: orders, tenant: t1, calls: ['*', office/audit] }
+    - { name: stock, tenant: ${stockTenant} }
+    - { name: rates, tenant: t2 }
+---
+apiVersion: easegress.megaease.com/v1alpha1
+kind: ServiceMesh
+metadata: { name: office, namespace: office }
+spec:
+  services: [{ name: audit, tenant: global }]
+`;
+
+let mesh: Mesh;
+let orders: MeshInstance;
+let stock: MeshInstance;
+
+beforeAll(async () => {
+  mesh = await startMesh(manifests());
+  stock = await mesh.instance('stock', { handler: (request, response) => void request.pipe(response) });
+  await mesh.instance('audit', { namespace: 'office' });
+  orders = await mesh.instance('orders');
+});
+afterAll(() => mesh[Symbol.asyncDispose]());
+
+const registryOf = (instance = orders): number => instance.sidecar.registryPort ?? Number.NaN;
+const ask = (path: string, options?: CallOptions) => callPort(registryOf(), path, options);
+const statusOf = async (method: string, path: string, body = '') => (await ask(path, { method, body })).status;
+
+async function read(path: string, instance = orders): Promise<unknown> {
+  const { status, body } = await callPort(registryOf(instance), path, { headers: { accept: 'application/json' } });
+  expect(status).toBe(200);
+  return JSON.parse(body);
+}
+
+async function portOf(service: string, instance = orders): Promise<number> {
+  const [entry] = (await read(`/v1/catalog/service/${service}`, instance)) as { ServicePort: number }[];
+  if (entry === undefined) throw new Error(`${service} is not listed`);
+  return entry.ServicePort;
+}
+
+async function hideStock(): Promise<void> {
+  onTestFinished(() => mesh.apply(manifests()));
+  await mesh.apply(manifests('t2'));
+}
+
+describe('the port of a listed service', () => {
+  it('leads to that service, although the request does not name it', async () => {
+    expect(await callPort(await portOf('stock'), '/x')).toMatchObject({ status: 200, instance: 'stock' });
+    expect(stock.seen.at(-1)).toMatchObject({ url: '/x', headers: { host: 'stock' } });
+    expect(await callPort(await portOf('audit.office'), '/')).toMatchObject({ status: 200, instance: 'audit' });
+    expect(await orders.metrics()).toContain('easegress_mesh_registry_services 2');
+  });
+
+  it('relays large bodies whole', async () => {
+    const body = 'x'.repeat(3_000_000);
+    expect((await callPort(await portOf('stock'), '/', { method: 'POST', body })).body.length).toBe(body.length);
+  });
+
+  it('closes when the outgoing listener closes the connection', async () => {
+    const client = connect(await portOf('stock'), '127.0.0.1');
+    client.write('not HTTP\r\n\r\n');
+    expect(await text(client)).toMatch(/^HTTP\/1.1 400/);
+  });
+
+  it('is closed while the service may not be called, and is the same afterwards', async () => {
+    const port = await portOf('stock');
+    await mesh.apply(manifests('t2'));
+    await expect(portOf('stock')).rejects.toThrow('not listed');
+    await expect(callPort(port, '/')).rejects.toThrow('ECONNREFUSED');
+    await mesh.apply(manifests());
+    expect(await portOf('stock')).toBe(port);
+  });
+
+  it('is open again after a restart, before anybody asks the registry', async () => {
+    const options = { flags: ['--state-dir', join(mesh.dir, 'restart'), '--port=0'] };
+    const first = await mesh.instance('orders', options);
+    const port = await portOf('stock', first);
+    await first[Symbol.asyncDispose]();
+    await using _second = await mesh.instance('orders', options);
+    await expect.poll(async () => (await callPort(port, '/')).instance).toBe('stock');
+  });
+});
+
+describe('Eureka', () => {
+  it('acknowledges a registration, a renewal and a cancellation (M13)', async () => {
+    expect(await statusOf('POST', '/eureka/apps/ORDERS', '{"instance":{"app":"ORDERS"}}')).toBe(204);
+    expect(await statusOf('PUT', '/eureka/apps/ORDERS/h%3Aorders%3A80?status=UP')).toBe(200);
+    expect(await statusOf('PUT', '/eureka/apps/ORDERS/h/status?value=DOWN')).toBe(200);
+    expect(await statusOf('DELETE', '/eureka/apps/ORDERS/h%3Aorders%3A80')).toBe(200);
+  });
+
+  it.each(['/eureka/apps/', '/eureka/apps/delta', '/eureka/v2/apps', '/mesh/eureka//apps?regions='])(
+    'lists one instance of each visible service at %s (M13)',
+    async (path) => {
+      const application = async (name: string) => {
+        const address = { hostName: '127.0.0.1', ipAddr: '127.0.0.1', port: { $: await portOf(name) } };
+        const app = name.toUpperCase();
+        return { name: app, instance: [{ app, vipAddress: name, status: 'UP', ...address }] };
+      };
+      expect(await read(path)).toMatchObject({
+        applications: {
+          apps__hashcode: 'UP_2_',
+          application: [await application('audit.office'), await application('stock')],
+        },
+      });
+    },
+  );
+
+  it('answers in XML (M13)', async () => {
+    const { body, headers } = await ask('/eureka/apps', { headers: { accept: 'application/xml' } });
+    expect(headers['content-type']).toBe('application/xml');
+    expect(body).toContain('<apps__hashcode>UP_2_</apps__hashcode>');
+    expect(body).toContain(`<port enabled="true">${await portOf('stock')}</port>`);
+    // Removing the innermost elements again and again leaves nothing of a well-formed document.
+    let rest = body;
+    for (let depth = 0; depth < 5; depth++) rest = rest.replaceAll(/<(\w+)(?: \w+="[^"<]*")*>[^<]*<\/\1>/g, '');
+    expect(rest).toBe('');
+  });
+
+  it('finds single applications and instances, but not those of another tenant', async () => {
+    expect(await read('/eureka/apps/STOCK')).toMatchObject({ application: { name: 'STOCK' } });
+    expect(await read('/eureka/apps/stock/ins-stock-01')).toMatchObject({ instance: { app: 'STOCK' } });
+    expect(await read('/eureka/instances/ins-stock-01')).toMatchObject({ instance: { app: 'STOCK' } });
+    expect(await read('/eureka/vips/stock')).toMatchObject({ applications: { apps__hashcode: 'UP_1_' } });
+    for (const path of ['RATES', 'STOCK/other', '%']) expect(await statusOf('GET', `/eureka/apps/${path}`)).toBe(404);
+  });
+});
+
+describe('Consul', () => {
+  const health = '/v1/health/service/stock?passing=1';
+  const indexOf = ({ headers }: { headers: Record<string, unknown> }): number => Number(headers['x-consul-index']);
+
+  it('acknowledges a registration, a heartbeat and a deregistration (M14)', async () => {
+    for (const path of ['service/register', 'check/pass/service:orders-80', 'service/deregister/orders-80']) {
+      expect(await statusOf('PUT', `/v1/agent/${path}`, '{}')).toBe(200);
+    }
+  });
+
+  it('blocks for the stated time, and then returns the same index (M14)', async () => {
+    const first = await ask(health);
+    expect(indexOf(first)).toBeGreaterThanOrEqual(1);
+    expect(JSON.parse(first.body)).toMatchObject([
+      { Service: { Address: '127.0.0.1' }, Checks: [{ Status: 'passing' }] },
+    ]);
+    const begun = performance.now();
+    expect(indexOf(await ask(`${health}&index=${indexOf(first)}&wait=100ms`))).toBe(indexOf(first));
+    expect(performance.now() - begun).toBeGreaterThan(95);
+  });
+
+  it('ends a blocking query when the service becomes invisible (M14)', async () => {
+    const index = indexOf(await ask(health));
+    const [blocked] = await Promise.all([ask(`${health}&index=${index}&wait=10m`), hideStock()]);
+    expect(blocked.body).toBe('[]');
+    expect(indexOf(blocked)).toBeGreaterThan(index);
+  });
+
+  it('does not block on the index of the real Consul, or of an earlier run', async () => {
+    expect(await read(`/v1/catalog/services?index=${2 ** 52}`)).toEqual({ 'audit.office': [], stock: [] });
+  });
+
+  it('refuses a bad wait time, and does not pretend to have an empty key-value store', async () => {
+    expect(await statusOf('GET', `${health}&wait=soon`)).toBe(400);
+    expect(await statusOf('GET', '/v1/kv/config/orders/?recurse')).toBe(501);
+  });
+});
+
+describe('Nacos', () => {
+  const host = async () => ({ ip: '127.0.0.1', port: await portOf('stock'), healthy: true, enabled: true, weight: 1 });
+
+  function open(instance = orders): ClientHttp2Session {
+    const session = connectHttp2(`http://127.0.0.1:${registryOf(instance) + 1000}`);
+    onTestFinished(() => session.destroy());
+    return session;
+  }
+
+  async function call(session: ClientHttp2Session, type: string, body: object): Promise<Payload | undefined> {
+    const stream = session.request({ ':method': 'POST', ':path': '/Request/request' });
+    return new FrameReader(1e6).push(await buffer(stream.end(encodeFrame({ type, body }))))[0];
+  }
+
+  it('lists one host over HTTP, and none for an unknown service (M15)', async () => {
+    const v1 = '/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP%40%40';
+    expect(await read(`${v1}stock`)).toMatchObject({ name: 'DEFAULT_GROUP@@stock', hosts: [await host()] });
+    expect(await read(`${v1}nosuch`)).toMatchObject({ hosts: [] });
+    const query = 'ns/instance/list?serviceName=stock&groupName=shop';
+    expect(await read(`/nacos/v2/${query}`)).toMatchObject({ data: { name: 'shop@@stock', hosts: [await host()] } });
+    expect(await read(`/nacos/v3/client/${query}`)).toMatchObject({ code: 0, data: [await host()] });
+    expect(await read('/nacos/v1/ns/service/list?pageNo=2&pageSize=1')).toEqual({ count: 2, doms: ['stock'] });
+    expect((await ask('/nacos/v1/ns/instance', { method: 'POST' })).body).toBe('ok');
+  });
+
+  it('answers a subscription over gRPC, and pushes a change (M15)', async () => {
+    const session = open();
+    const pushes = session.request({ ':method': 'POST', ':path': '/BiRequestStream/requestBiStream' });
+    const request = { requestId: '7', serviceName: 'stock', groupName: 'DEFAULT_GROUP', clusters: '', subscribe: true };
+    expect(await call(session, 'SubscribeServiceRequest', request)).toMatchObject({
+      type: 'SubscribeServiceResponse',
+      body: { resultCode: 200, requestId: '7', serviceInfo: { name: 'stock', hosts: [await host()] } },
+    });
+    const [chunks] = await Promise.all([once(pushes, 'data'), hideStock()]);
+    expect(new FrameReader(1e6).push(Buffer.concat(chunks as Buffer[]))).toMatchObject([
+      { type: 'NotifySubscriberRequest', body: { serviceInfo: { name: 'stock', hosts: [] } } },
+    ]);
+  });
+
+  it('refuses malformed calls and configuration requests, and keeps the connection', async () => {
+    const session = open();
+    for (const bytes of [Buffer.from('<html>'), Buffer.alloc(2), encodeFrame({ type: 'X', body: null })]) {
+      const stream = session.request({ ':method': 'POST', ':path': '/Request/request' }).end(bytes);
+      expect(await once(stream.resume(), 'response')).toContainEqual(expect.objectContaining({ 'grpc-status': '3' }));
+    }
+    expect(await call(session, 'ConfigQueryRequest', {})).toMatchObject({
+      type: 'ErrorResponse',
+      body: { errorCode: 501 },
+    });
+  });
+
+  it('answers errors instead of empty lists while the sidecar does not know its services', async () => {
+    await using unknown = await mesh.instance('nosuch', { wait: false });
+    for (const path of ['/eureka/apps', '/v1/catalog/services', '/nacos/v1/ns/instance/list?serviceName=stock']) {
+      expect((await callPort(registryOf(unknown), path)).status).toBe(503);
+    }
+    expect((await callPort(registryOf(unknown), '/eureka/apps/NOSUCH', { method: 'POST' })).status).toBe(204);
+    const session = open(unknown);
+    expect((await call(session, 'SubscribeServiceRequest', { serviceName: 'stock' }))?.type).toBe('ErrorResponse');
+    session.destroy();
+  });
+});
+
+describe('--registry', () => {
+  const pod = { KUBERNETES_SERVICE_HOST: '10.0.0.1' };
+  const portFor = (flags: string[], env = {}) => readSidecarSettings(['--service=a', ...flags], env).registryPort;
+
+  it('is on by default only in a Pod', () => {
+    expect([portFor([]), portFor([], pod), portFor(['--registry=off'], pod)]).toEqual([null, 13_009, null]);
+  });
+
+  it('refuses other addresses than loopback, and the port of the application', () => {
+    expect(() => portFor(['--registry=0.0.0.0:13009'])).toThrow('127.0.0.1 and a port up to 64535');
+    expect(() => portFor(['--port=14009'], pod)).toThrow('--port 14009 is also a port of --registry');
+  });
+
+  it('does not start when its port is taken', async () => {
+    const flags = [`--registry=127.0.0.1:${registryOf()}`];
+    await expect(mesh.instance('orders', { flags })).rejects.toThrow(/--registry needs the ports .*EADDRINUSE/);
+  });
+});
