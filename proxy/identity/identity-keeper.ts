@@ -112,7 +112,7 @@ export class IdentityKeeper implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.stopped.abort();
-    await this.running;
+    await Promise.all([this.running, this.renewing]);
   }
 
   private get isValid(): boolean {
