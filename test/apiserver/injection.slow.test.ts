@@ -162,7 +162,7 @@ it('denies a Pod without a port, and names the annotation (M4)', async () => {
 it('injects and signs after the leader is killed, and the sidecars call each other (M5)', async () => {
   const { namespace } = fleet;
   const former = await leader();
-  const killed = operators.find((_member, index) => former.includes(`operator-${index + 1}`));
+  const killed = operators.find((_member, index) => former.endsWith(`:${fleet.ports[index]}`));
   if (killed === undefined) throw new Error(`the leader is ${former}`);
   await fleet.fleet.stop(killed, 'SIGKILL');
   const containerPort = await reservePort();
