@@ -8,7 +8,7 @@ import type { Store } from '#operator/store/store.ts';
 import { offerOf, refusalOf, registriesOf, type Problem } from './wanted.ts';
 
 /** For one namespace in one registry. */
-export const mostAnnouncements = 10_000;
+const mostAnnouncements = 10_000;
 
 type Offered = Omit<Announcement, 'id'>;
 
