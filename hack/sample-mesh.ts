@@ -1,4 +1,4 @@
-// `npm run sample:mesh`: an operator over config/samples/mesh, and its applications with their sidecars, in one process.
+// `npm run sample:mesh`: an operator over config/mesh-sample, and its applications with their sidecars, in one process.
 
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { onShutdown } from '#proxy/process/shutdown.ts';
 import { accepts } from '#test/bench/processes.ts';
 import { startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
-const folder = join(import.meta.dirname, '..', 'config', 'samples', 'mesh');
+const folder = join(import.meta.dirname, '..', 'config', 'mesh-sample');
 
 if (import.meta.main) process.exitCode = await main();
 
@@ -27,7 +27,7 @@ async function main(): Promise<number> {
   await startSampleInstances(mesh, [`--outgoing=127.0.0.1:${outgoing}`, `--admin=127.0.0.1:${admin}`]);
   const requests = readFileSync(join(folder, 'mesh.yaml'), 'utf8').match(/(?<=^# ) +curl .*/gm) ?? [];
   console.log(`The mesh is running. Call other services as orders would:\n\n${requests.join('\n')}\n`);
-  console.log('Edits of config/samples/mesh/mesh.yaml take effect at once. Ctrl-C ends everything.');
+  console.log('Edits of config/mesh-sample/mesh.yaml take effect at once. Ctrl-C ends everything.');
   mesh.onLine = console.log;
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
   mesh.onLine = () => {};
