@@ -207,7 +207,7 @@ describe('Nacos', () => {
     expect((await ask('/nacos/v1/ns/instance', { method: 'POST' })).body).toBe('ok');
   });
 
-  it('answers a subscription over gRPC, and pushes a change (M15)', async () => {
+  it('answers a subscription over gRPC, and pushes the state and its change (M15)', async () => {
     const session = open();
     const pushes = session.request({ ':method': 'POST', ':path': '/BiRequestStream/requestBiStream' });
     const request = { requestId: '7', serviceName: 'stock', groupName: 'DEFAULT_GROUP', clusters: '', subscribe: true };
@@ -215,10 +215,15 @@ describe('Nacos', () => {
       type: 'SubscribeServiceResponse',
       body: { resultCode: 200, requestId: '7', serviceInfo: { name: 'stock', hosts: [await host()] } },
     });
-    const [chunks] = await Promise.all([once(pushes, 'data'), hideStock()]);
-    expect(new FrameReader(1e6).push(Buffer.concat(chunks as Buffer[]))).toMatchObject([
-      { type: 'NotifySubscriberRequest', body: { serviceInfo: { name: 'stock', hosts: [] } } },
-    ]);
+    const reader = new FrameReader(1e6);
+    const pushed: Payload[] = [];
+    pushes.on('data', (chunk: Buffer) => pushed.push(...reader.push(chunk)));
+    const states = [[await host()], []].map((hosts) => ({
+      type: 'NotifySubscriberRequest',
+      body: { serviceInfo: { name: 'stock', hosts } },
+    }));
+    await hideStock();
+    await expect.poll(() => pushed).toMatchObject(states);
   });
 
   it('refuses malformed calls and configuration requests, and keeps the connection', async () => {

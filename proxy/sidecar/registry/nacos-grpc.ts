@@ -39,8 +39,8 @@ interface Reply {
 }
 
 interface Subscription extends ServiceQuery {
-  /** What the client was last told; undefined = the service is not listed. */
-  port: number | undefined;
+  /** What was last pushed; 0 = the service is not listed; null = nothing yet. */
+  port: number | null;
 }
 
 /** Serves the socket until it closes. */
@@ -114,13 +114,13 @@ class Client {
     return { type, body: { resultCode: 200, errorCode: 0, requestId: request.requestId, ...body } };
   }
 
-  push(): void {
+  push(subscriptions: Iterable<Subscription> = this.subscriptions.values()): void {
     const { pushStream: stream, catalog } = this;
     if (stream?.writable !== true) return;
     if (stream.writableLength > limits.unsentBytes) return stream.session?.destroy();
-    for (const subscription of this.subscriptions.values()) {
+    for (const subscription of subscriptions) {
       const info = serviceInfo(catalog, subscription);
-      const port = catalog.find(info.name)?.port;
+      const port = catalog.find(info.name)?.port ?? 0;
       if (port === subscription.port) continue;
       subscription.port = port;
       const body = { requestId: String(++this.pushes), serviceInfo: info };
@@ -165,7 +165,10 @@ class Client {
       if (subscriptions.size >= limits.subscriptions) {
         return failure(429, `A connection may have ${limits.subscriptions} subscriptions.`);
       }
-      subscriptions.set(key, { ...query, port: catalog.find(info.name)?.port });
+      const subscription = { ...query, port: null };
+      subscriptions.set(key, subscription);
+      // A client that repeats a subscription after a reconnect discards the response, and relies on this push.
+      this.push([subscription]);
     }
     return { type: 'SubscribeServiceResponse', body: { serviceInfo: info } };
   }
