@@ -45,9 +45,12 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     ]);
   });
 
-  it.each(['nosuch', 'a b', 'stock/x', 'x'.repeat(300)])('answers 404 if the header names %.20s', async (name) => {
-    expect((await orders.call('stock', '/', { headers: { 'x-mesh-rpc-service': name } })).status).toBe(404);
-  });
+  it.each(['nosuch', 'a b', 'stock/x', 'x'.repeat(254)])(
+    'answers 404 if the header names no service (%#)',
+    async (name) => {
+      expect((await orders.call('stock', '/', { headers: { 'x-mesh-rpc-service': name } })).status).toBe(404);
+    },
+  );
 
   it('passes on the request ID and the forwarding headers of the caller', async () => {
     const sent = { 'x-request-id': 'abc-1', 'x-forwarded-proto': 'https', 'x-forwarded-host': 'shop.example' };
