@@ -1,8 +1,10 @@
 // Explains which objects of the Gateway API are left to another controller, and why. Called by not-ours.ts.
 
+import { isService } from '#operator/compile/mesh/claims.ts';
 import { gatewayGroup, parentRefSchema } from '#operator/resources/gateway/shared.ts';
 import { readableEntries } from '#operator/resources/gateway/read-strictly.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { readServiceMesh } from '#operator/resources/read-service-mesh.ts';
 
 export interface Ours {
   readonly controller: string;
@@ -34,9 +36,16 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     return ours.classByName && name === ours.className ? null : `there is no GatewayClass ${quoted(name)}`;
   };
 
+  let meshServices: ReadonlySet<string> | undefined;
+  const ofService = (service: string): string | null => {
+    meshServices ??= new Set(objects.flatMap(meshServicesOf));
+    return meshServices.has(service) ? null : `its parent is Service ${service}, which no ServiceMesh has`;
+  };
+
   const ofRoute = ({ namespace: own, spec }: RawObject): string | null => {
     const reasons = readableEntries(parentRefSchema, spec['parentRefs']).map(
       ({ group, kind, namespace = own, name }) => {
+        if (isService({ group, kind })) return ofService(`${namespace}/${name}`);
         if (group !== gatewayGroup || kind !== 'Gateway') return `its parent is a ${kind}`;
         const gateway = parents.get(`Gateway/${namespace}/${name}`);
         const reason = gateway === undefined ? null : ofGateway(gateway);
@@ -53,6 +62,11 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
     return reason === null ? null : `${reason}; set \`gatewayClassName: ${ours.className}\` to have it served here`;
   };
+}
+
+function meshServicesOf({ kind, namespace, spec }: RawObject): string[] {
+  const services = kind === 'ServiceMesh' ? readServiceMesh(spec).value?.services : undefined;
+  return services?.map(({ name }) => `${namespace}/${name}`) ?? [];
 }
 
 function quoted(value: unknown): string {

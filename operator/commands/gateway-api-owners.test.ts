@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { rawObject } from '#test/support/objects.ts';
+import { whyNotOurs } from './not-ours.ts';
+
+it('counts a route as ours if a ServiceMesh has its parent', () => {
+  const why = whyNotOurs([rawObject('ServiceMesh', 'shop', { services: [{ name: 'stock' }] })], { portMode: 'files' });
+  const route = (name: string) =>
+    rawObject('HTTPRoute', 'split', { parentRefs: [{ group: '', kind: 'Service', name }] });
+  expect(why(route('stock'))).toBeNull();
+  expect(why(route('rates'))).toContain('Service default/rates, which no ServiceMesh has');
+});
