@@ -4,6 +4,7 @@ import { sidecarShares } from '#operator/publish/sidecar-sessions.ts';
 import { meshBounds } from '#operator/resources/service-mesh.ts';
 import { instanceBounds } from '#operator/sidecars/instances.ts';
 import { mostPeers } from '#proxy/sidecar/call-metrics.ts';
+import { registryBounds } from '#proxy/sidecar/registry/bounds.ts';
 
 export function sidecarRows(count: (value: number) => string): (readonly [string, string, string, string])[] {
   return [
@@ -26,5 +27,11 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       '`InvalidField`: none of its services is served; a namespace may have several ServiceMeshes',
     ],
     ['callers or called pools with their own metrics in a sidecar', count(mostPeers), 'none', 'they count as `other`'],
+    [
+      'the registry that a sidecar emulates: services; connections per port; Nacos subscriptions per connection',
+      [registryBounds.services, registryBounds.connections, registryBounds.subscriptions].map(count).join('; '),
+      'none',
+      'not listed, with a warning (`easegress_mesh_registry_services`); closed; refused',
+    ],
   ];
 }

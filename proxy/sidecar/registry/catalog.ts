@@ -4,6 +4,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
 import type { Log } from '#proxy/process/log.ts';
+import { registryBounds } from './bounds.ts';
 import { ServicePort, type PortKit } from './service-port.ts';
 
 export interface ListedService {
@@ -20,8 +21,7 @@ export interface CatalogKit extends PortKit {
   readonly log: Log;
 }
 
-/** Each one costs a file descriptor. */
-const maxServices = 5000;
+const maxServices = registryBounds.services;
 const storedPorts = z.array(z.tuple([z.string(), z.int().min(1).max(65_535)]));
 
 export class Catalog implements AsyncDisposable {

@@ -7,12 +7,12 @@ import type { Socket } from 'node:net';
 import { z } from 'zod';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
 import { notKnownYet } from './answer.ts';
+import { registryBounds } from './bounds.ts';
 import type { Catalog } from './catalog.ts';
 import { serviceInfo, servicePage, type ServiceQuery } from './nacos.ts';
 
 const limits = {
   messageBytes: 1024 * 1024,
-  subscriptions: 10_000,
   streams: 256,
   unsentBytes: 8 * 1024 * 1024,
 } as const;
@@ -162,8 +162,8 @@ class Client {
     const key = JSON.stringify([info.groupName, info.name, query.clusters ?? '']);
     subscriptions.delete(key);
     if (request.subscribe === true) {
-      if (subscriptions.size >= limits.subscriptions) {
-        return failure(429, `A connection may have ${limits.subscriptions} subscriptions.`);
+      if (subscriptions.size >= registryBounds.subscriptions) {
+        return failure(429, `A connection may have ${registryBounds.subscriptions} subscriptions.`);
       }
       const subscription = { ...query, port: null };
       subscriptions.set(key, subscription);

@@ -11,12 +11,10 @@ import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import { nacosGrpcOffset } from '../settings.ts';
+import { registryBounds } from './bounds.ts';
 import type { CatalogKit } from './catalog.ts';
 import type { Emulation } from './emulation.ts';
 import { boundPort, type Relayed } from './service-port.ts';
-
-/** A client of Consul has one connection for each service that it watches. */
-const maxConnections = 8192;
 
 /** Routes the requests that have come through the port of a service to that service. */
 export function byServicePort(relayed: Relayed, next: ExchangeHandler): ExchangeHandler {
@@ -46,7 +44,7 @@ export class RegistryPorts implements AsyncDisposable {
     this.kit = kit;
     this.metrics = metrics;
     for (const server of [this.http, this.grpc]) {
-      server.maxConnections = maxConnections;
+      server.maxConnections = registryBounds.connections;
       server.on('connection', (socket: Socket) => {
         this.sockets.add(socket.once('close', () => this.sockets.delete(socket)));
       });

@@ -1,0 +1,8 @@
+export const registryBounds = {
+  /** Each listed service costs a file descriptor. */
+  services: 5000,
+  /** For each port. A client of Consul has one connection for each service that it watches. */
+  connections: 8192,
+  /** For each connection of a Nacos client. */
+  subscriptions: 10_000,
+} as const;
