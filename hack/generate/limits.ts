@@ -48,6 +48,7 @@ import { structuralSchema, type Structural } from './structural.ts';
 import { sidecarRows } from './sidecar-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
 import { gatewayRows } from './gateway-limits.ts';
+import { registryRows } from './registry-limits.ts';
 import { tracingRows } from './tracing-limits.ts';
 
 type Row = readonly [what: string, most: string, setting: string, above: string];
@@ -76,6 +77,9 @@ ${table(head, processes())}
 ## Functions and WebAssembly
 
 ${table(head, [...functionRows(size), ...wasmRows(size)])}
+## Service registries
+
+${table(head, registryRows(count, size))}
 ## Sidecars
 
 ${table(head, sidecarRows(count))}

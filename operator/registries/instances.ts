@@ -5,7 +5,7 @@ import type { Instance } from './driver.ts';
 
 /** Per service. */
 export const mostInstances = 5000;
-const mostTags = 256;
+export const mostTags = 256;
 
 export interface Checked {
   /** In a fixed order, and each address and port once. */

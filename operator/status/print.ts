@@ -16,7 +16,7 @@ export function printChanges(
     const location = locationOf(key);
     const where = location === '' ? '' : ` (${location})`;
     return [
-      `${titleOf(key)}${where}: ${functionSummary(status) ?? (summary(status.conditions) || 'accepted')}`,
+      `${titleOf(key)}${where}: ${registrySummary(status) ?? functionSummary(status) ?? (summary(status.conditions) || 'accepted')}`,
       ...furtherFindings(status),
     ]
       .map(visible)
@@ -31,6 +31,22 @@ function furtherFindings({ diagnostics, conditions }: ObjectStatus): string[] {
     .filter((text) => !conditions.some(({ message }) => message.startsWith(text)));
   const shown = further.slice(0, mostFindings);
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
+}
+
+/** Null for other kinds, and if nothing is known about the registry itself. */
+function registrySummary({ object, conditions, fields }: ObjectStatus): string | null {
+  const ready = conditions.find(({ type }) => type === conditionTypes.ready);
+  if (object.kind !== 'ServiceRegistry' || ready === undefined) return null;
+  const isOwn = ({ type }: Condition): boolean => type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
+  const state = ready.reason === conditionReasons.unused ? 'not in use' : String(fields?.['state']);
+  const told = [
+    summary(conditions.filter(isOwn)),
+    ready.status === 'True' ? 'live' : `${state} (${ready.reason}), ${ready.message}`,
+    ...conditions
+      .filter((each) => each !== ready && !isOwn(each) && each.status === 'False')
+      .map(({ type, reason, message }) => `not ${type.toLowerCase()} (${reason}), ${message}`),
+  ];
+  return told.filter((text) => text !== '').join('; ');
 }
 
 /** Null for other kinds. Leaves out the number of instances, or each change of it would be a line. */

@@ -9,7 +9,7 @@ import type {
   Explanation,
   Question,
 } from '#proxy/contract/explanation.ts';
-import type {
+import type { EndpointsContent,
   Origin,
   OwnerContent,
   PipelineContent,
@@ -34,6 +34,7 @@ import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.t
 import { explainCertificate } from './explain-certificate.ts';
 import { considerRoutes, mayHaveHost, mostLines, refusalTexts, withoutShare } from './explain-routes.ts';
 import { isAcmeChallenge } from '#proxy/requests/request-rules.ts';
+import { statedServers } from '#proxy/upstream/endpoint-servers.ts';
 import { hostOwnerOf } from './routes.ts';
 
 /** A unit as accepted from the operator or as returned by compile. */
@@ -237,10 +238,11 @@ function stepOf({ filter, parallel }: PipelineContent['flow'][number], kinds: Re
 function upstreamOf(units: Units, name: string): ExplainedUpstream {
   const content = contentOf(units.get(name), 'upstream');
   const live = content?.endpoints ?? null;
-  const servers = (content?.servers ?? []).map(
+  const endpoints = live === null ? null : contentOf(units.get(live), 'endpoints');
+  const servers = (content === null ? [] : statedServers(content, endpoints)).map(
     ({ scheme, host, port, path }) => `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${path}`,
   );
-  const { shown, usable } = addressesOf(units, live);
+  const { shown, usable } = addressesOf(endpoints);
   return {
     name,
     title: content?.title ?? '',
@@ -251,8 +253,8 @@ function upstreamOf(units: Units, name: string): ExplainedUpstream {
   };
 }
 
-function addressesOf(units: Units, live: string | null): { shown: string[]; usable: boolean } {
-  const { addresses = [] } = (live === null ? null : contentOf(units.get(live), 'endpoints')) ?? {};
+function addressesOf(endpoints: EndpointsContent | null): { shown: string[]; usable: boolean } {
+  const { addresses = [] } = endpoints ?? {};
   const shown = addresses.map(({ ip, port, ready, terminating }) => {
     const state = terminating ? ' (terminating)' : ready ? '' : ' (not ready)';
     return `${ip.includes(':') ? `[${ip}]` : ip}:${port}${state}`;

@@ -65,6 +65,8 @@ describe('the CRDs', () => {
       'GlobalFilter',
       'HTTPServer',
       'Pipeline',
+      'ServiceMesh',
+      'ServiceRegistry',
     ]);
     expect(kinds.flatMap(([name, schema]) => [...undescribed(schema, name)])).toEqual([]);
   });

@@ -4,7 +4,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { get } from '#test/support/answers.ts';
+import { ask, get } from '#test/support/answers.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { measuredOn } from '#test/support/figures.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/manifests.ts';
@@ -14,14 +14,16 @@ import { cpuMicros, residentMb, startPinned } from './processes.ts';
 
 const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 const services = Array.from({ length: 2000 }, (_, n) => `s${n}`);
-const ids = [1, 2, 3, 4, 5];
+const instances = 5;
 
 /** `slack` multiplies the bars for times, for a machine that is not quiet. */
 export async function measureRegistries(dir: string, slack: number): Promise<{ text: string; passed: boolean }> {
   await using etcd = await startEtcd();
-  await using first = await startEchoUpstream('first');
+  await using origins = new AsyncDisposableStack();
+  const ports: number[] = [];
+  while (ports.length < instances) ports.push(origins.use(await startEchoUpstream('first')).port);
   await using second = await startEchoUpstream('second');
-  await fill(etcd, first.port);
+  await fill(etcd, ports);
   const [port, push, admin] = [await reservePort(), await reservePort(), await reservePort()];
   const [files, state] = [path.join(dir, 'registry-files'), path.join(dir, 'registry-state')];
   mkdirSync(files);
@@ -42,7 +44,7 @@ export async function measureRegistries(dir: string, slack: number): Promise<{ t
   const before = { memory: residentMb(operator.pid), cpu: cpuMicros(operator.pid) };
 
   const answers = async (service: string, name: string): Promise<boolean> =>
-    (await get(port, `/${service}/`)).body.includes(`"${name}"`);
+    (await ask(port, get(`/${service}/`))).body.includes(`"${name}"`);
   const spec = { type: 'etcd', endpoints: [`127.0.0.1:${etcd.ports[0]}`] };
   writeFileSync(path.join(files, 'etcd.yaml'), manifest(object('ServiceRegistry', 'etcd', spec)));
   const syncMs = await timeUntil(async () => (await answers('s0', 'first')) && answers('s999', 'first'));
@@ -69,12 +71,11 @@ export async function measureRegistries(dir: string, slack: number): Promise<{ t
   return { text, passed: rows.every(([, value, , bar = Number.POSITIVE_INFINITY]) => value < bar) };
 }
 
-/** The instances of a service differ in their loopback address, and only the first one has a server. */
-async function fill(etcd: EtcdServer, port: number): Promise<void> {
+async function fill(etcd: EtcdServer, ports: readonly number[]): Promise<void> {
   for (let from = 0; from < services.length; from += 20) {
     const success = services.slice(from, from + 20).flatMap((name) =>
-      ids.map((id) => {
-        const value = JSON.stringify({ serviceName: name, instanceID: `${id}`, address: `127.0.0.${id}`, port });
+      ports.map((port, id) => {
+        const value = JSON.stringify({ serviceName: name, instanceID: `${id}`, address: '127.0.0.1', port });
         return { requestPut: { key: btoa(`/services/${name}/${id}`), value: btoa(value) } };
       }),
     );
