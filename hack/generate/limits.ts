@@ -40,6 +40,7 @@ import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { accessLogRows } from './access-log-limits.ts';
+import { count, size, time } from './amounts.ts';
 import { consoleRows } from './console-limits.ts';
 import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
@@ -485,18 +486,4 @@ function filterBounds(kind: string): Structural {
   const schema = filterSchemas.get(kind);
   if (schema === undefined) throw new Error(`no filter is called ${kind}`);
   return structuralSchema(schema.spec, kind);
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en-US');
-}
-
-function size(bytes: number): string {
-  const mebibytes = bytes / 1024 / 1024;
-  return mebibytes >= 1 ? `${mebibytes} MiB` : `${count(bytes / 1024)} KiB`;
-}
-
-function time(ms: number): string {
-  if (ms % 3_600_000 === 0) return `${ms / 3_600_000} h`;
-  return ms % 60_000 === 0 && ms > 60_000 ? `${ms / 60_000} min` : `${ms / 1000} s`;
 }

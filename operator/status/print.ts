@@ -37,7 +37,8 @@ function furtherFindings({ diagnostics, conditions }: ObjectStatus): string[] {
 function registrySummary({ object, conditions, fields }: ObjectStatus): string | null {
   const ready = conditions.find(({ type }) => type === conditionTypes.ready);
   if (object.kind !== 'ServiceRegistry' || ready === undefined) return null;
-  const isOwn = ({ type }: Condition): boolean => type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
+  const isOwn = ({ type }: Condition): boolean =>
+    type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
   const state = ready.reason === conditionReasons.unused ? 'not in use' : String(fields?.['state']);
   const told = [
     summary(conditions.filter(isOwn)),

@@ -9,7 +9,8 @@ import type {
   Explanation,
   Question,
 } from '#proxy/contract/explanation.ts';
-import type { EndpointsContent,
+import type {
+  EndpointsContent,
   Origin,
   OwnerContent,
   PipelineContent,

@@ -84,6 +84,8 @@ describe('the CRDs', () => {
       ['globalfilters', ['eggf'], ['easegress']],
       ['httpservers', ['eghs'], ['easegress']],
       ['pipelines', ['egpl'], ['easegress']],
+      ['servicemeshes', ['egmesh'], ['easegress']],
+      ['serviceregistries', ['egsr'], ['easegress']],
     ]);
   });
 });

@@ -111,9 +111,15 @@ describe('CRDs', () => {
   it('stay when the release goes, and say of which bundle they are', async () => {
     const crds = (await render({ crds: { install: true } })).all('CustomResourceDefinition');
     expect(crds.map(({ metadata }) => metadata.name).toSorted()).toEqual(
-      ['filters', 'functionspecs', 'globalfilters', 'httpservers', 'pipelines'].map(
-        (plural) => `${plural}.easegress.megaease.com`,
-      ),
+      [
+        'filters',
+        'functionspecs',
+        'globalfilters',
+        'httpservers',
+        'pipelines',
+        'servicemeshes',
+        'serviceregistries',
+      ].map((plural) => `${plural}.easegress.megaease.com`),
     );
     for (const { metadata } of crds) {
       expect(metadata.annotations).toMatchObject({
