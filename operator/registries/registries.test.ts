@@ -74,7 +74,15 @@ async function start(objects: readonly RawObject[], listed: Record<string, Insta
   registerRegistryMetrics(metrics, registries);
   await apply(...objects);
   return {
-    ...{ sessions, names, changed, store, registries, metrics, pass, apply, content },
+    sessions,
+    names,
+    changed,
+    store,
+    registries,
+    metrics,
+    pass,
+    apply,
+    content,
     ips: (service: string) => content(service)?.addresses.map(({ ip }) => ip),
     push: (service: string, instances: Instance[]) => sessions.at(-1)?.watch.report(service, instances),
     reasons: () => statuses.all.get('ServiceRegistry/default/r')?.conditions.map(({ reason }) => reason),

@@ -132,7 +132,7 @@ function isMergedFor({ content, rules }: Router, authority: string): boolean {
 function passedThrough(units: Units, owner: Router | null): Explanation | null {
   const endpoints = owner?.content.tls?.passthrough;
   if (owner === null || endpoints === undefined) return null;
-  const { shown, usable } = addressesOf(units, endpoints);
+  const { shown, usable } = addressesOf(contentOf(units.get(endpoints), 'endpoints'));
   const answer = usable
     ? `TLS passthrough to ${endpoints} (${shown.join(', ')}); paths, filters and certificates of the gateway do not apply`
     : `TLS passthrough to ${endpoints}, which has no ready address, so the connection is closed`;
