@@ -27,7 +27,7 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
     void (await send('catalog/register', { Node: 'apps', Address: '192.0.2.200', ...entry }));
   return {
     ports: [port],
-    spec: ({ portOf }) => ({ type: 'consul', endpoints: [`127.0.0.1:${portOf(port)}`], syncInterval: '50ms' }),
+    spec: (route) => ({ type: 'consul', endpoints: [`127.0.0.1:${route.portOf(port)}`], syncInterval: '50ms' }),
     register,
     put(service, { id, address, port: Port, routable = true }) {
       const ID = `${service}#${id}`;

@@ -36,7 +36,7 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
   const remove = async (service: string, id: string) => void (await send('DELETE', [service.toUpperCase(), id]));
   return {
     ports: [port],
-    spec: ({ portOf }) => ({ type: 'eureka', endpoints: [`127.0.0.1:${portOf(port)}`], syncInterval: '50ms' }),
+    spec: (route) => ({ type: 'eureka', endpoints: [`127.0.0.1:${route.portOf(port)}`], syncInterval: '50ms' }),
     register,
     instances,
     remove,

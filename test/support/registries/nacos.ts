@@ -132,7 +132,6 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
   await once(h2.listen(0, '127.0.0.1'), 'listening');
   const grpcPort = Number(fieldsOf(h2.address())['port']);
   const http = await startJsonServer(answerHttp);
-  const done = (_: unknown): Promise<void> => Promise.resolve();
 
   const fake: FakeNacos = {
     ports: [http.port, grpcPort],
@@ -140,11 +139,11 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
     clockMs: Date.now(),
     register: set,
     hosts,
-    spec: ({ portOf }) => ({
+    spec: (route) => ({
       type: 'nacos',
-      endpoints: [`127.0.0.1:${portOf(http.port)}`],
+      endpoints: [`127.0.0.1:${route.portOf(http.port)}`],
       syncInterval: '50ms',
-      nacos: { grpcPort: portOf(grpcPort) },
+      nacos: { grpcPort: route.portOf(grpcPort) },
     }),
     put(service, { id, address: ip, port, routable: healthy = true }) {
       set(service, id, { ip, port, healthy });
@@ -168,8 +167,8 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
       return Promise.resolve({
         right: credentials,
         wrong: { ...credentials, password: 'a-wrong-password' },
-        expireTokens: () => done((token = `token-${++sequence}`)),
-        [Symbol.asyncDispose]: () => done((token = null)),
+        expireTokens: () => Promise.resolve(void (token = `token-${++sequence}`)),
+        [Symbol.asyncDispose]: () => Promise.resolve(void (token = null)),
       });
     },
     async [Symbol.asyncDispose]() {
