@@ -58,6 +58,7 @@ it.each<[string, Stated, string]>([
   ['an unknown port name', { annotations: { port: 'web' } }, 'is "web", but no TCP port has this name'],
   ['a port that is too high', { annotations: { port: '70000' } }, 'expected a port up to 65535'],
   ['a port of the sidecar', { ports: [{ containerPort: 13_001 }] }, 'spec.containers[0].ports: has 13001'],
+  ['the port for Nacos clients', { annotations: { port: '14009' } }, 'is 14009, but the sidecar listens on'],
   ['an empty service name', { service: '' }, 'mesh-service"]: is ""; expected the name of a service'],
   ['a service name in capitals', { service: 'Orders' }, 'is "Orders"'],
   ['memory without a unit', { annotations: { 'memory-limit': '256' } }, 'such as `256Mi`'],

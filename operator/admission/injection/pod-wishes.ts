@@ -86,7 +86,8 @@ function unknownAnnotation(short: string): string {
   return `the annotation ${annotationPrefix}${short} has no effect; ${short === 'service' ? 'make it a label' : hint}`;
 }
 
-const ownPorts: readonly number[] = Object.values(sidecarPorts);
+/** Nacos clients look for gRPC 1,000 ports above the registry. */
+const ownPorts: readonly number[] = [...Object.values(sidecarPorts), sidecarPorts.registry + 1000];
 const keptFree = `the sidecar listens on ${ownPorts.join(', ')}; move the application to another port`;
 
 function applicationPort({ spec }: Pod, stated: string | undefined): number | Cause {
