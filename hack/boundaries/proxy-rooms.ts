@@ -15,6 +15,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/passwords': { rooms: [] },
   'proxy/passwords/password-hash.ts': { rooms: ['proxy/passwords'], packages: ['bcryptjs'] },
   'proxy/jwt': { rooms: [] },
+  // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
+  'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
   // WebAssembly modules that others have written.
   'proxy/wasm': { rooms: [] },
   // Keys and values that all threads and proxies share for a filter.

@@ -1,0 +1,165 @@
+// What the rest of the proxy sees of the MQTT broker. The broker takes byte streams and knows no listener, pipeline or
+// metric registry. This file holds types only, so importing it does not load the broker.
+
+import type { Duplex } from 'node:stream';
+
+export interface Broker extends AsyncDisposable {
+  /** Serves one connection. The broker owns the stream from here on, handles its errors and destroys it. */
+  accept(stream: Duplex, peer: Peer): void;
+  /** Applies new settings and hooks without closing a connection. What CONNACK has promised a client stays valid. */
+  configure(settings: BrokerSettings, hooks: PacketHooks): void;
+  /** Publishes for a service, without hooks. Resolves when the store has the message, and rejects with the reason. */
+  publish(publication: Publication): Promise<void>;
+  /** The clients that are connected to this proxy. The store lists sessions. */
+  clients(): Iterable<Client>;
+  /** Closes the client's connection to this proxy and keeps its session. Returns whether there was one. */
+  disconnect(clientId: string): boolean;
+  /** Refuses new clients, and closes the connections evenly over `withinMs` with "server shutting down". */
+  drain(withinMs: number): Promise<void>;
+  readonly counters: BrokerCounters;
+}
+
+/** What the listener knows about the other end. */
+export interface Peer {
+  readonly address: string;
+  readonly port: number;
+  readonly transport: 'tcp' | 'tls' | 'ws' | 'wss';
+  /** Set only if the client's certificate was verified against the client CA of the MQTTProxy. */
+  readonly certificate?: { readonly commonName: string; readonly subject: string };
+}
+
+/** At most `requests` packets and `bytes` bytes in each period. 0 disables a limit. */
+export interface RateLimit {
+  readonly requests: number;
+  readonly bytes: number;
+  readonly periodMs: number;
+}
+
+export interface BrokerSettings {
+  /** Admits clients that neither a `connect` hook nor a certificate vouches for. */
+  readonly anonymous: boolean;
+  /** Whether the messages of clients reach subscribers. Otherwise only the `publish` hook sees them. */
+  readonly brokerMode: boolean;
+  /** Connected clients on this proxy. 0 is unlimited. */
+  readonly maxConnections: number;
+  /** CONNECT packets of all clients. A client over the limit is refused. */
+  readonly connectionLimit: RateLimit | undefined;
+  /** PUBLISH packets of each client. A client over the limit is not read until the period ends. */
+  readonly clientPublishLimit: RateLimit | undefined;
+  readonly maxPacketBytes: number;
+  /** Unacknowledged QoS 1 and 2 messages that a client may send. */
+  readonly receiveMaximum: number;
+  /** Topic aliases that a client may define. */
+  readonly topicAliasMaximum: number;
+  /** Time from the first byte of the connection to CONNACK. */
+  readonly connectTimeoutMs: number;
+  /** Unsent bytes of a connection above which QoS 0 messages are dropped and the others wait in the session. */
+  readonly maxUnsentBytes: number;
+  /** A client that reads nothing for this long while it is over `maxUnsentBytes` is disconnected. */
+  readonly writeTimeoutMs: number;
+  /** MQTT 3 clients get unacknowledged messages again after this time. 0 disables it. MQTT 5 forbids it. */
+  readonly retryIntervalMs: number;
+}
+
+export interface Client {
+  readonly clientId: string;
+  readonly username: string | undefined;
+  /** 3 is MQTT 3.1, 4 is MQTT 3.1.1. */
+  readonly version: 3 | 4 | 5;
+  readonly peer: Peer;
+  readonly keepAliveSeconds: number;
+  /** Milliseconds since the epoch. */
+  readonly connectedAt: number;
+  /** Belongs to the hooks, which may keep here what they learned at CONNECT. */
+  data: unknown;
+}
+
+export interface Publication {
+  readonly topic: string;
+  readonly payload: Buffer;
+  readonly qos: 0 | 1 | 2;
+  readonly retain: boolean;
+  readonly properties?: PublicationProperties | undefined;
+}
+
+/** The properties of MQTT 5 that travel with a message. */
+export interface PublicationProperties {
+  readonly payloadFormatIndicator?: boolean;
+  /** Seconds. */
+  readonly messageExpiryInterval?: number;
+  readonly contentType?: string;
+  readonly responseTopic?: string;
+  readonly correlationData?: Buffer;
+  /** In the order of the packet. Names may repeat. */
+  readonly userProperties?: readonly (readonly [name: string, value: string])[];
+}
+
+/**
+ * Why a hook refuses a packet. The broker picks the reason code for the packet type and the client's version.
+ * MQTT 3 cannot refuse a PUBLISH, so there the connection is closed without an acknowledgement, unless the QoS is 0.
+ */
+export type Refusal = 'badCredentials' | 'notAuthorized' | 'banned' | 'quotaExceeded' | 'invalid' | 'unavailable';
+
+/** `undefined` lets the packet pass. */
+export type Verdict =
+  | undefined
+  | { readonly kind: 'refuse'; readonly reason: Refusal; readonly disconnect?: boolean }
+  /** For PUBLISH: acknowledge the message and give it to no subscriber. */
+  | { readonly kind: 'consume' }
+  /** For PUBLISH: subscribers get this instead. */
+  | { readonly kind: 'replace'; readonly topic: string; readonly payload: Buffer };
+
+type Answer = Verdict | Promise<Verdict>;
+
+/**
+ * An absent hook costs nothing. A hook that throws or rejects refuses with `unavailable`, and each must settle in
+ * bounded time. `publish` is called in the order of a client's packets, up to `receiveMaximum` at once, and the
+ * verdicts are applied in that order. The other hooks run one at a time for a client.
+ */
+export interface PacketHooks {
+  readonly connect?: (
+    client: Client,
+    request: { readonly password: Buffer | undefined; readonly cleanStart: boolean; readonly will?: Publication },
+  ) => Answer;
+  /** Also called for a will when it is due, with `will` set. */
+  readonly publish?: (client: Client, publication: Publication, will: boolean) => Answer;
+  /** Called for each filter of the packet, as the client wrote it, including `$share/group/`. */
+  readonly subscribe?: (client: Client, filter: string, qos: 0 | 1 | 2) => Answer;
+  readonly unsubscribe?: (client: Client, filter: string) => Answer;
+  /** Called once for each client that was admitted, however its connection ended. */
+  readonly disconnect?: (client: Client, reason: CloseReason) => void;
+}
+
+export type CloseReason =
+  | 'client'
+  | 'connectionLost'
+  | 'keepAlive'
+  | 'connectTimeout'
+  | 'malformed'
+  | 'protocolError'
+  | 'packetTooLarge'
+  | 'slowReader'
+  | 'takenOver'
+  | 'refused'
+  | 'administrative'
+  | 'storeUnavailable'
+  | 'shutdown';
+
+/** Plain numbers that metrics and status read when they are asked. The store counts sessions, queues and its drops. */
+export interface BrokerCounters {
+  /** Clients that are connected now. */
+  connections: number;
+  /** Clients admitted so far. */
+  connects: number;
+  /** Messages from clients and to clients, indexed by QoS. */
+  readonly received: [number, number, number];
+  readonly sent: [number, number, number];
+  receivedBytes: number;
+  sentBytes: number;
+  /** How often `clientPublishLimit` paused a client. */
+  throttled: number;
+  readonly refusedConnects: Record<Refusal | 'unsupportedVersion' | 'invalidClientId', number>;
+  readonly closed: Record<CloseReason, number>;
+  /** `refused`: by a hook or the store. `tooLarge`: for the subscriber. `slowReader`: QoS 0 only. */
+  readonly dropped: Record<'refused' | 'tooLarge' | 'slowReader', number>;
+}
