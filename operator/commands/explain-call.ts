@@ -28,7 +28,8 @@ export function askSidecars(units: Units, { from, request, objects }: Call, expl
   const url = `http://${authority}${place.target}`;
   const sent = { url, ...explain(units, sidecarListener(caller, 'outgoing'), question) };
   if (sent.owner === null) return [{ ...sent, answer: `404: ${whyUnknown(units, caller, authority)}` }];
-  const [, namespace, name] = /^pipeline\/mesh\/([^/]+)\/([^/]+)\/outgoing/.exec(sent.pipeline?.name ?? '') ?? [];
+  const [, namespace, name] =
+    /^pipeline\/ServiceMesh\/([^/]+)\/([^/]+)\/outgoing/.exec(sent.pipeline?.name ?? '') ?? [];
   if (namespace === undefined || name === undefined) return [sent];
   const [account = ''] = accountsOf(statedService(objects, caller) ?? { name: caller.name });
   const seen = asSeenBy(units, `rule/mesh/${namespace}/${name}/incoming`, workloadId(caller.namespace, account));

@@ -86,7 +86,9 @@ export function serviceNamed(
   }
   const { name } = reference;
   const calledPort = String(reference.port);
-  return { found: { namespace, name, port, calledPort, endpoints: `${namespace}/${name}/${calledPort}` } };
+  // Any text finds the only port of a Service. With a slash, it could spell the name of another unit.
+  const endpoints = `${namespace}/${name}/${calledPort.replaceAll('/', '%2F')}`;
+  return { found: { namespace, name, port, calledPort, endpoints } };
 }
 
 /** The Service for a DNS name of the cluster, such as `shop.team-a.svc.cluster.local`. */

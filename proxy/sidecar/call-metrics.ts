@@ -104,7 +104,7 @@ export class CallMetrics implements RequestObserver {
 }
 
 function calleeOf(pipeline: string): MeshServiceName {
-  return named(/^pipeline\/mesh\/([^/]+)\/([^/]+)/.exec(pipeline));
+  return named(/^pipeline\/ServiceMesh\/([^/]+)\/([^/]+)/.exec(pipeline));
 }
 
 function canaryOf(poolTitle: string): string {

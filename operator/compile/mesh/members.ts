@@ -20,7 +20,7 @@ type Instance = EndpointSliceSpec & { readonly outside?: true; readonly labels: 
 
 /** `key`: as for targetCell. */
 export function membersName(key: string, canary?: MeshCanary): string {
-  return `endpoints/mesh/${key}/${canary === undefined ? 'main' : `canary/${canary.name}`}`;
+  return `endpoints/ServiceMesh/${key}/${canary === undefined ? 'main' : `canary/${canary.name}`}`;
 }
 
 export function selects({ selector }: MeshCanary, service: string): boolean {

@@ -38,14 +38,27 @@ const canary = (name: string, trafficRules: object) => ({
 const pair = { services: [{ name: 'orders' }, { name: 'stock' }] };
 
 describe('units of the mesh', () => {
+  it('shares no name with the units of a namespace that is called mesh', () => {
+    const own = { namespace: 'mesh' };
+    const paths = [{ pathPrefix: '/', backendPool: { service: { name: 'shop', port: 'stock/main' } } }];
+    const names = (...objects: RawObject[]): string[] => compile(objects).upserts.map((made) => made.unit.name);
+    const foreign = names(
+      rawObject('Service', 'shop', { ports: [{ name: 'stock', port: 80 }] }, own),
+      rawObject('HTTPServer', 'web', { port: 8080, rules: [{ paths }] }, own),
+    );
+    // A longer name could be that of a pool with a registry.
+    expect(foreign.filter((name) => name.startsWith('endpoints/'))).toEqual(['endpoints/mesh/shop/stock%2Fmain']);
+    expect(names(mesh(pair)).filter((name) => /^(?:endpoints|upstream|pipeline)[/]mesh[/]/.test(name))).toEqual([]);
+  });
+
   it('calls the sidecars of a Service with mutual TLS, and expects the identity of the service', () => {
     const services = [{ name: 'orders' }, { name: 'stock', serviceAccounts: ['store'] }];
     const made = compile([mesh({ services }), slice('stock', '10.0.0.1')]);
     expect(found(made)).toEqual([]);
-    expect(unit(made, 'endpoints/mesh/shop/stock/main')).toMatchObject({
+    expect(unit(made, 'endpoints/ServiceMesh/shop/stock/main')).toMatchObject({
       addresses: [{ ip: '10.0.0.1', port: 13_001 }],
     });
-    expect(unit(made, 'upstream/mesh/shop/stock/outgoing/proxy/pools[0]')).toMatchObject({
+    expect(unit(made, 'upstream/ServiceMesh/shop/stock/outgoing/proxy/pools[0]')).toMatchObject({
       endpointScheme: 'https',
       tls: { mesh: true, subjectAltNames: [workloadId('shop', 'store')] },
     });
@@ -84,10 +97,10 @@ describe('units of the mesh', () => {
   it('draws each share from the requests that are left, and only for the selected service', () => {
     const made = compile([mesh({ ...pair, canaries: [canary('a', { percent: 50 }), canary('b', { percent: 12.5 })] })]);
     const shares = [{}, { filter: { permil: 500 } }, { filter: { permil: 250 } }];
-    expect(unit(made, 'pipeline/mesh/shop/stock/outgoing')).toMatchObject({
+    expect(unit(made, 'pipeline/ServiceMesh/shop/stock/outgoing')).toMatchObject({
       filters: [{ spec: { serviceCanaries: shares } }, {}],
     });
-    expect(unit(made, 'pipeline/mesh/shop/orders/outgoing')).toMatchObject({ filters: [{ kind: 'Proxy' }] });
+    expect(unit(made, 'pipeline/ServiceMesh/shop/orders/outgoing')).toMatchObject({ filters: [{ kind: 'Proxy' }] });
   });
 
   it('changes only the views of the callers of a service', () => {
@@ -237,11 +250,11 @@ describe('routes of the mesh', () => {
       slice('v2', '10.0.0.2'),
     ];
     const made = compile(objects);
-    expect(unit(made, 'upstream/mesh/shop/stock/outgoing/v2/proxy/pools[0]')).toMatchObject({
-      endpoints: 'endpoints/mesh/shop/stock/v2/main',
+    expect(unit(made, 'upstream/ServiceMesh/shop/stock/outgoing/v2/proxy/pools[0]')).toMatchObject({
+      endpoints: 'endpoints/ServiceMesh/shop/stock/v2/main',
       tls: { subjectAltNames: [workloadId('shop', 'stock')] },
     });
-    expect(unit(made, 'endpoints/mesh/shop/stock/v2/main')).toMatchObject({ addresses: [{ ip: '10.0.0.2' }] });
+    expect(unit(made, 'endpoints/ServiceMesh/shop/stock/v2/main')).toMatchObject({ addresses: [{ ip: '10.0.0.2' }] });
   });
 
   it('leaves the parents of other meshes alone', () => {
@@ -265,7 +278,7 @@ describe('routes of the mesh', () => {
     const made = compile([mesh(pair), { ...route(toStock, { namespace: 'shop' }), namespace: 'bank' }]);
     expect(found(made)).toEqual(['RouteNotAttached spec.parentRefs[0]']);
     expect(unit(made, 'rule/mesh/shop/stock/local')).toMatchObject({
-      paths: [{ pipeline: 'pipeline/mesh/shop/stock/outgoing' }],
+      paths: [{ pipeline: 'pipeline/ServiceMesh/shop/stock/outgoing' }],
     });
   });
 

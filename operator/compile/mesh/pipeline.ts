@@ -14,7 +14,7 @@ export interface MeshFilter {
 }
 
 interface MeshPipeline {
-  /** The name of the unit after `pipeline/mesh/`. */
+  /** The name of the unit after `pipeline/ServiceMesh/`. No namespace can have that name. */
   readonly key: string;
   readonly title: string;
   readonly source: Source;
@@ -33,10 +33,14 @@ export function compileFilters(
     return { name, kind, filterRef: null, spec: schema.spec.parse(fields) };
   });
   const spec = { flow: [], filters: entries, resilience: [...policies], data: {}, refused: false };
-  const made = compilePipeline(read, { spec, key: `mesh/${key}`, title, source, imported: false, path: '' });
+  const made = compilePipeline(read, { spec, key: `ServiceMesh/${key}`, title, source, imported: false, path: '' });
   // Candidate pools repeat the findings of the main pool.
   const distinct = new Map(made.diagnostics.map((found) => [found.message, { ...found, path: '' }]));
-  return { name: made.sound ? `pipeline/mesh/${key}` : null, units: made.units, diagnostics: [...distinct.values()] };
+  return {
+    name: made.sound ? `pipeline/ServiceMesh/${key}` : null,
+    units: made.units,
+    diagnostics: [...distinct.values()],
+  };
 }
 
 export function answer(code: number, text: string): MeshFilter {

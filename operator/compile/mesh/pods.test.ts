@@ -21,7 +21,8 @@ const injected = { [meshServiceLabel]: 'stock', [sidecarLabel]: 'injected' };
 const pod = (name: string, labels: Record<string, string>): RawObject => rawObject('Pod', name, {}, { labels });
 
 function members({ upserts }: CompileDelta, pool: string): string[] {
-  const { content } = upserts.find(({ unit }) => unit.name === `endpoints/mesh/default/stock/${pool}`)?.unit ?? {};
+  const { content } =
+    upserts.find(({ unit }) => unit.name === `endpoints/ServiceMesh/default/stock/${pool}`)?.unit ?? {};
   return JSON.stringify(content).match(/10\.0\.0\.\d/g) ?? [];
 }
 
