@@ -34,7 +34,7 @@ import { openGateways } from './startup/open-gateways.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { openPurges } from './startup/open-purges.ts';
 import { knativeGatewayOf } from './settings/knative.ts';
-import { registryPolicyOf } from './settings/registries.ts';
+import { announcePolicyOf, registryPolicyOf } from './settings/registries.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
 import { openWriting } from './status/writing/open-writing.ts';
@@ -96,7 +96,8 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const { store, compiler: compiled } = control;
   await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });
   openPurges(settings, control, kit);
-  registerAnnouncementMetrics(metrics, run.use(openAnnouncements(control, kit)));
+  const announcePolicy = announcePolicyOf(registries.policy, settings);
+  registerAnnouncementMetrics(metrics, run.use(openAnnouncements(control, kit, announcePolicy)));
   openMonitoring(settings, fleet, parts);
   const consoleLink = await openOperatorConsole(settings, parts);
   run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }));

@@ -23,6 +23,20 @@ export const registryFields = {
   clusterNetworks: networks.describe('public CIDRs of Pods and Services, for --tenancy=strict, comma-separated'),
 };
 
+/**
+ * Whether a Service of a namespace may be announced at an address. Pools trust the instances of a shared registry, so with
+ * `tenancy: strict` a tenant may not write an address of the cluster, or a name, which could resolve to one.
+ */
+export function announcePolicyOf(
+  policy: ConnectPolicy,
+  { tenancy, podNamespace }: { readonly tenancy: string; readonly podNamespace: string },
+): (namespace: string, address: string, isWritten: boolean) => boolean {
+  return (namespace, address, isWritten) => {
+    const outside = isWritten && tenancy === 'strict' && namespace !== podNamespace;
+    return isIP(address) === 0 ? !outside : policy.allows(address, outside);
+  };
+}
+
 export function registryPolicyOf(
   settings: Parameters<typeof connectPolicyOf>[0],
   { KUBERNETES_SERVICE_HOST: apiServer = '' }: NodeJS.ProcessEnv,

@@ -3,6 +3,7 @@
 import { systemClock } from '#proxy/process/clock.ts';
 import { Announcements } from '#operator/registries/announce/announcements.ts';
 import { postProblem } from '#operator/registries/announce/events.ts';
+import type { AnnouncePolicy } from '#operator/registries/announce/plan.ts';
 import { drivers } from '#operator/registries/drivers.ts';
 import { conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
 import type { Control } from './control.ts';
@@ -10,13 +11,18 @@ import type { OperatorKit } from './kit.ts';
 
 type AnnouncingKit = Pick<OperatorKit, 'client' | 'cluster' | 'leadership' | 'log'>;
 
-export function openAnnouncements({ store, registries }: Control, kit: AnnouncingKit): Announcements {
+export function openAnnouncements(
+  { store, registries }: Control,
+  kit: AnnouncingKit,
+  allows?: AnnouncePolicy,
+): Announcements {
   const { client, cluster, leadership, log } = kit;
   const announcements: Announcements = new Announcements({
     store,
     registries,
     leadership,
     log,
+    allows,
     clock: systemClock,
     async announcerOf({ type }) {
       const driver = await drivers[type]?.();

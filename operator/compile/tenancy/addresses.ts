@@ -27,12 +27,16 @@ interface UseClaim {
 const managedBy = 'endpointslice.kubernetes.io/managed-by';
 const controller = 'endpointslice-controller.k8s.io';
 
+export function isWrittenSlice(labels: Readonly<Record<string, string>>): boolean {
+  return labels[managedBy] !== controller;
+}
+
 /** `service`: `namespace/name` of the Service whose slice it is. */
 export function sliceUses({ labels, name, spec }: TypedObject<'EndpointSlice'>, service: string): UseClaim[] {
   const slash = service.indexOf('/');
   const value = { kind: 'Service', namespace: service.slice(0, slash), name: service.slice(slash + 1) };
   const member = `${service} ${name}`;
-  if (labels[managedBy] !== controller) return [{ kind: writtenSlices, key: service, member: name, value }];
+  if (isWrittenSlice(labels)) return [{ kind: writtenSlices, key: service, member: name, value }];
   const addresses = new Set(spec.endpoints.flatMap((endpoint) => endpoint.addresses));
   return Array.from(addresses, (key) => ({ kind: addressUses, key, member, value }));
 }

@@ -4,19 +4,22 @@ import { logTo } from '#proxy/process/log.ts';
 import type { Access } from '#operator/registries/registries.ts';
 import { zookeeperDriver } from '#operator/registries/zookeeper/driver.ts';
 import { serviceRegistrySchema } from '#operator/resources/registry/service-registry.ts';
+import { announcePolicyOf, registryPolicyOf } from '#operator/settings/registries.ts';
 import { createStore } from '#operator/store/store.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { soon } from '#test/support/registries/followed.ts';
 import type { RegistryServer } from '#test/support/registries/registry-server.ts';
 import { startFakeZooKeeper } from '#test/support/registries/zookeeper-fake.ts';
 import { Announcements } from './announcements.ts';
+import type { AnnouncePolicy } from './plan.ts';
 
-const key = 'ServiceRegistry/default/legacy';
 const announce = 'easegress.megaease.com/announce';
 const rules = [{ namespace: 'default', names: ['orders', 'shop-*'] }];
+const anywhere: AnnouncePolicy = () => true;
 
 /** One replica of an operator, with its objects. */
-function replica(server: RegistryServer, uid = 'uid') {
+function replica(server: RegistryServer, uid = 'uid', { home = 'default', allows = anywhere } = {}) {
+  const key = `ServiceRegistry/${home}/legacy`;
   const store = createStore();
   const accesses = new Map<string, Access>();
   const listeners = new Set<(leading: boolean) => void>();
@@ -34,6 +37,7 @@ function replica(server: RegistryServer, uid = 'uid') {
     clock: { ...systemClock, timer: (ms, run) => systemClock.timer(ms <= 100 ? 1 : ms, run) },
     announcerOf: () => Promise.resolve(zookeeperDriver.announcer),
     uidOf: () => uid,
+    allows,
     onOutcome: () => undefined,
     onProblem: ({ reason }) => problems.push(reason),
   });
@@ -46,18 +50,19 @@ function replica(server: RegistryServer, uid = 'uid') {
     registry(fields: object = {}) {
       const given = { ...server.spec({ tls: false, portOf: (port) => port }), announce: rules, ...fields };
       accesses.set(key, { spec: serviceRegistrySchema.parse(given), credentials: {}, allows: () => true });
-      put('ServiceRegistry', 'legacy', given);
+      put('ServiceRegistry', 'legacy', given, { namespace: home });
     },
     service: (more: Record<string, string> = {}, namespace = 'default') =>
       put(
         'Service',
         'orders',
-        { ports: [{ port: 80 }] },
+        { selector: { app: 'orders' }, ports: [{ port: 80 }] },
         { namespace, annotations: { [announce]: 'default/legacy', ...more } },
       ),
-    pods(...numbers: number[]) {
+    pods: (...numbers: number[]): void => self.slice('endpointslice-controller.k8s.io', numbers),
+    slice(writer: string, numbers: number[]): void {
       const endpoints = numbers.map((n) => ({ addresses: [`10.0.0.${n}`] }));
-      const labels = { 'kubernetes.io/service-name': 'orders' };
+      const labels = { 'kubernetes.io/service-name': 'orders', 'endpointslice.kubernetes.io/managed-by': writer };
       put('EndpointSlice', 'orders-1', { addressType: 'IPv4', ports: [{ port: 8080 }], endpoints }, { labels });
     },
     remove(kind: string, name: string) {
@@ -84,6 +89,11 @@ function lists(server: RegistryServer, name: string, ...pods: number[]): Promise
   return expect.poll(async () => (await server.list(name)).toSorted(), soon).toEqual(places);
 }
 
+function policyWith(tenancy: string): AnnouncePolicy {
+  const policy = registryPolicyOf({ restrictUpstreams: true, allowUpstreams: ['10.9.0.0/16'] }, {});
+  return announcePolicyOf(policy, { tenancy, podNamespace: 'system' });
+}
+
 describe('announcing a Service', () => {
   test('follows its Pods and its name, and ends with the Service', async () => {
     await using server = await startFakeZooKeeper();
@@ -108,7 +118,9 @@ describe('announcing a Service', () => {
     one.start(1);
     await lists(server, 'orders', 1);
     await one.says('NotAllowed');
-    expect(one.announcements.outcomeOf(key)?.message).toContain('Service other/orders: namespace other may not');
+    expect(one.announcements.outcomeOf('ServiceRegistry/default/legacy')?.message).toContain(
+      'Service other/orders: namespace other may not',
+    );
     one.registry({ announce: [] });
     await lists(server, 'orders');
     one.registry();
@@ -158,6 +170,45 @@ describe('announcing a Service', () => {
     other.lead(false);
     one.registry({ announcerId: 'shop' });
     await lists(server, 'orders', 2);
+  });
+
+  test('leaves the entries of another namespace, even with its announcerId', async () => {
+    await using server = await startFakeZooKeeper();
+    await using one = replica(server);
+    await using other = replica(server, 'other', { home: 'other' });
+    one.start(1);
+    one.registry({ announcerId: 'shop' });
+    await lists(server, 'orders', 1);
+    other.start();
+    other.registry({ announcerId: 'shop' });
+    await other.says('Announced');
+    expect(await server.list('orders')).toEqual(['10.0.0.1:8080']);
+  });
+
+  test.each([
+    ['open', '127.0.0.1:8080', '10.0.0.2:8080'],
+    ['strict', '10.0.0.2:8080', '10.9.0.1:8080'],
+    ['strict', 'stock.shop.svc:8080', '10.9.0.1:8080'],
+  ])('with tenancy %s, refuses the address %s and takes %s', async (tenancy, refused, taken) => {
+    await using server = await startFakeZooKeeper();
+    await using one = replica(server, 'uid', { allows: policyWith(tenancy) });
+    one.start(1);
+    await lists(server, 'orders', 1);
+    one.service({ [`${announce}-address`]: refused });
+    await one.says('NotAllowed');
+    await lists(server, 'orders');
+    one.service({ [`${announce}-address`]: taken });
+    await expect.poll(() => server.list('orders'), soon).toEqual([taken]);
+  });
+
+  test('with tenancy strict, refuses addresses of the cluster in a slice that a user has written', async () => {
+    await using server = await startFakeZooKeeper();
+    await using one = replica(server, 'uid', { allows: policyWith('strict') });
+    one.start(1);
+    await lists(server, 'orders', 1);
+    one.slice('user', [2]);
+    await one.says('NotAllowed');
+    await lists(server, 'orders');
   });
 
   test('withdraws everything when the registry moves or is deleted', async () => {

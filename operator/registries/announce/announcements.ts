@@ -15,7 +15,7 @@ import type { ServiceRegistrySpec } from '#operator/resources/registry/service-r
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
 import type { Store } from '#operator/store/store.ts';
 import { AnnouncementKeeper } from './keeper.ts';
-import { emptyPlan, planOf, type Plan, type ServiceProblem } from './plan.ts';
+import { emptyPlan, planOf, type AnnouncePolicy, type Plan, type ServiceProblem } from './plan.ts';
 import { identified, registriesOf } from './wanted.ts';
 
 export interface AnnouncementsKit {
@@ -28,6 +28,8 @@ export interface AnnouncementsKit {
   readonly announcerOf: (spec: ServiceRegistrySpec) => Promise<Announcer>;
   /** Tells a ServiceRegistry from one of the same name in another cluster. Empty for files. */
   readonly uidOf: (key: string) => string;
+  /** Absent = every address may be announced. */
+  readonly allows?: AnnouncePolicy | undefined;
   /** The result of `outcomeOf` may have changed. */
   readonly onOutcome: (key: string) => void;
   /** Called once for each new problem. */
@@ -135,7 +137,7 @@ export class Announcements implements AsyncDisposable {
     const { accesses } = this.kit.registries;
     for (const key of new Set([...this.kept.keys(), ...accesses.keys()])) this.track(key);
     const told = new Set(this.plan.problems.map(textOf));
-    this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan);
+    this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan, this.kit.allows);
     for (const problem of this.plan.problems.filter((each) => !told.has(textOf(each)))) {
       const { service, registry, reason, message: detail } = problem;
       log.warn(
@@ -172,7 +174,11 @@ export class Announcements implements AsyncDisposable {
       this.kept.delete(key);
       onOutcome(key);
     } else if (access !== undefined) {
-      const owner = digest(access.spec.announcerId ?? [uidOf(key), key]);
+      const { announcerId } = access.spec;
+      // Without the namespace, a tenant could take the mark of another, and withdraw its entries.
+      const owner = digest(
+        announcerId === undefined ? [uidOf(key), key] : { announcerId, namespace: key.split('/')[1] },
+      );
       const next: Kept = { access, owner, keeper: null, wanted: [], failure: undefined };
       if (former !== undefined && placeOf(former) !== placeOf(next)) this.withdraw(key, former);
       this.leaving.get(placeOf(next))?.();

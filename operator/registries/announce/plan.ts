@@ -1,5 +1,6 @@
 // Which instances belong in which registry, from the Services and EndpointSlices in the store.
 
+import { isWrittenSlice } from '#operator/compile/tenancy/addresses.ts';
 import type { Announcement } from '#operator/registries/driver.ts';
 import { endpointSliceKind, serviceNameLabel } from '#operator/resources/endpoint-slice.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -11,6 +12,9 @@ import { offerOf, refusalOf, registriesOf, type Problem } from './wanted.ts';
 const mostAnnouncements = 10_000;
 
 type Offered = Omit<Announcement, 'id'>;
+
+/** Whether a Service of the namespace may be announced at the address. `isWritten`: it does not come from Kubernetes. */
+export type AnnouncePolicy = (namespace: string, address: string, isWritten: boolean) => boolean;
 
 export interface ServiceProblem extends Problem {
   readonly service: RawObject;
@@ -31,7 +35,12 @@ export interface Plan {
 export const emptyPlan: Plan = { instances: new Map(), problems: [], valid: new Map(), namespaces: new Set() };
 
 /** `specOf` is undefined for a registry that is invalid or belongs to another class. */
-export function planOf(store: Store, specOf: (key: string) => ServiceRegistrySpec | undefined, former: Plan): Plan {
+export function planOf(
+  store: Store,
+  specOf: (key: string) => ServiceRegistrySpec | undefined,
+  former: Plan,
+  policy?: AnnouncePolicy,
+): Plan {
   const services = store.list('Service').filter((service) => registriesOf(service).length > 0);
   const slices = Map.groupBy(
     services.length === 0 ? [] : store.list('EndpointSlice'),
@@ -43,11 +52,16 @@ export function planOf(store: Store, specOf: (key: string) => ServiceRegistrySpe
   const counts = new Map<string, number>();
   for (const service of services) {
     const key = keyOf(service);
-    const own = (slices.get(key) ?? []).flatMap(({ spec }) => endpointSliceKind.schema.safeParse(spec).data ?? []);
-    const present = offerOf(service, own);
+    const own = (slices.get(key) ?? []).flatMap(({ spec, labels }) => {
+      const slice = endpointSliceKind.schema.safeParse(spec).data;
+      return slice === undefined ? [] : { ...slice, ...(isWrittenSlice(labels) && { outside: true as const }) };
+    });
+    const allows = (address: string, isWritten: boolean): boolean =>
+      policy?.(service.namespace, address, isWritten) ?? true;
+    const present = offerOf(service, own, allows);
     const annotations = 'reason' in present ? former.valid.get(key) : service.annotations;
     const offer =
-      'reason' in present && annotations !== undefined ? offerOf({ ...service, annotations }, own) : present;
+      'reason' in present && annotations !== undefined ? offerOf({ ...service, annotations }, own, allows) : present;
     if (annotations !== undefined) valid.set(key, annotations);
     for (const registry of registriesOf(service)) {
       const note = (problem: Problem): void => void problems.push({ ...problem, service, registry });
@@ -61,6 +75,7 @@ export function planOf(store: Store, specOf: (key: string) => ServiceRegistrySpe
         note(refusal);
         continue;
       }
+      if (offer.refused !== undefined) note(offer.refused);
       const count = counts.get(`${registry} ${service.namespace}`) ?? 0;
       const taken = offer.instances.slice(0, mostAnnouncements - count);
       if (taken.length < offer.instances.length) note(tooMany);

@@ -30,10 +30,14 @@ export interface Problem {
 export interface Offer {
   readonly name: string;
   readonly instances: readonly Omit<Announcement, 'id'>[];
+  /** Present if instances were left out because of their address. */
+  readonly refused?: Problem;
 }
 
 type Port = ServiceSpec['ports'][number];
-type Place = Pick<Announcement, 'address' | 'port' | 'scheme'>;
+/** `outside`: a user has written the address. */
+type Place = Pick<Announcement, 'address' | 'port' | 'scheme'> & { readonly outside?: boolean };
+type Slice = EndpointSliceSpec & { readonly outside?: true };
 
 /** The keys of the ServiceRegistries that a Service names. */
 export function registriesOf({ namespace, annotations }: RawObject): string[] {
@@ -42,7 +46,11 @@ export function registriesOf({ namespace, annotations }: RawObject): string[] {
   );
 }
 
-export function offerOf(service: RawObject, slices: readonly EndpointSliceSpec[]): Offer | Problem {
+export function offerOf(
+  service: RawObject,
+  slices: readonly Slice[],
+  allows: (address: string, isWritten: boolean) => boolean = () => true,
+): Offer | Problem {
   const { annotations } = service;
   const unknown = Object.keys(annotations).find((key) => key.startsWith(announce) && !known.includes(key));
   if (unknown !== undefined) {
@@ -61,7 +69,20 @@ export function offerOf(service: RawObject, slices: readonly EndpointSliceSpec[]
     return invalid(service, tagsKey, `write at most ${mostTags} tags of at most 256 characters`);
   }
   const places = placesOf(service, slices);
-  return 'reason' in places ? places : { name, instances: places.map((place) => ({ ...place, service: name, tags })) };
+  if ('reason' in places) return places;
+  const instances: Omit<Announcement, 'id'>[] = [];
+  let refused: Problem | undefined;
+  for (const { outside = false, ...place } of places) {
+    if (allows(place.address, outside)) instances.push({ ...place, service: name, tags });
+    else refused ??= addressRefused(place.address);
+  }
+  return { name, instances, ...(refused && { refused }) };
+}
+
+function addressRefused(address: string): Problem {
+  const remedy =
+    'announce the Pods that the Service selects, its `clusterIP`, or an IP address in `proxy.allowUpstreams`';
+  return { reason: 'NotAllowed', message: `the address ${address.slice(0, 253)} may not be announced; ${remedy}` };
 }
 
 /** Null if the registry allows the namespace to announce this name. */
@@ -81,14 +102,14 @@ export function identified(instance: Omit<Announcement, 'id'>, owner: string): A
   return { ...instance, id: `easegress-${digest([owner, instance])}` };
 }
 
-function placesOf(service: RawObject, slices: readonly EndpointSliceSpec[]): readonly Place[] | Problem {
+function placesOf(service: RawObject, slices: readonly Slice[]): readonly Place[] | Problem {
   const address = service.annotations[addressKey]?.trim() ?? 'pods';
   const mode = address.toLowerCase();
   if (mode !== 'pods' && mode !== 'clusterip') {
     const endpoint = registryEndpoint(address);
     if (endpoint?.path !== '')
       return invalid(service, addressKey, 'write `pods`, `clusterIP`, `host:port` or a URL without a path');
-    return [{ address: endpoint.host, port: endpoint.port, scheme: endpoint.secure ? 'https' : 'http' }];
+    return [{ address: endpoint.host, port: endpoint.port, scheme: endpoint.secure ? 'https' : 'http', outside: true }];
   }
   const spec = serviceSchema.safeParse(service.spec).data ?? serviceSchema.parse({});
   const ports = tcpPorts(spec.ports);
@@ -108,7 +129,13 @@ function placesOf(service: RawObject, slices: readonly EndpointSliceSpec[]): rea
   }
   if (mode === 'clusterip') return [{ address: clusterIp, port: port.port, scheme }];
   const ready = addressesOf(slices, { port, ports }, spec.ipFamilies[0] ?? '').filter((each) => each.ready);
-  return ready.map((each) => ({ address: each.ip, port: each.port, scheme }));
+  const selects = Object.keys(spec.selector).length > 0;
+  return ready.map((each) => ({
+    address: each.ip,
+    port: each.port,
+    scheme,
+    outside: !selects || each.outside === true,
+  }));
 }
 
 function portOf(ports: readonly Port[], wanted: string | undefined): Port | undefined {
