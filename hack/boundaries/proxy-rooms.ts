@@ -15,6 +15,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/passwords': { rooms: [] },
   'proxy/passwords/password-hash.ts': { rooms: ['proxy/passwords'], packages: ['bcryptjs'] },
   'proxy/jwt': { rooms: [] },
+  // Sessions, subscriptions and retained messages of MQTT. It knows no packets.
+  'proxy/mqtt/store': { rooms: ['proxy/primitives'] },
   // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
   'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
   // WebAssembly modules that others have written.

@@ -1,0 +1,212 @@
+// What a broker remembers, and what several proxies must share to act as one broker: who has a client id,
+// sessions with their subscriptions and messages, the state of QoS 2, retained messages and wills.
+//
+// A connection knows packets and a store knows none. The store routes messages, assigns packet identifiers,
+// and keeps to the client's Receive Maximum. The caller has validated all topics and filters (topics.ts).
+// Section numbers refer to MQTT 5.0.
+
+/** The memory store always answers at once. A promise rejects only when the store cannot be reached. */
+export type Answer<T> = T | Promise<T>;
+
+export type QoS = 0 | 1 | 2;
+
+/** The properties that travel unchanged from publisher to subscriber, named as in `mqtt-packet`. */
+export interface MessageProperties {
+  readonly payloadFormatIndicator?: boolean;
+  readonly contentType?: string;
+  readonly responseTopic?: string;
+  readonly correlationData?: Buffer;
+  readonly userProperties?: Readonly<Record<string, string | string[]>>;
+}
+
+export interface Message {
+  readonly topic: string;
+  /** May be a view of a larger buffer that is never written again. A store copies what it keeps for long. */
+  readonly payload: Buffer;
+  readonly qos: QoS;
+  readonly retain: boolean;
+  /** In milliseconds since 1970. */
+  readonly expiresAt?: number | undefined;
+  readonly properties?: MessageProperties | undefined;
+}
+
+export interface Subscription {
+  /** As the client wrote it, including `$share/GROUP/`. */
+  readonly filter: string;
+  readonly qos: QoS;
+  readonly noLocal: boolean;
+  readonly retainAsPublished: boolean;
+  /** Retained messages are sent 0: always, 1: if the subscription is new, 2: never. */
+  readonly retainHandling: 0 | 1 | 2;
+  readonly identifier?: number | undefined;
+}
+
+export interface Will {
+  /** Has no `expiresAt`, because its lifetime begins when it is published. */
+  readonly message: Message;
+  readonly delaySeconds: number;
+  readonly expirySeconds?: number | undefined;
+}
+
+/** One PUBLISH to one client. The subscribers of a message usually get the same `message` object. */
+export interface Delivery {
+  readonly message: Message;
+  readonly qos: QoS;
+  readonly retain: boolean;
+  /** 0 with QoS 0. */
+  readonly packetId: number;
+  readonly dup: boolean;
+  readonly identifiers: readonly number[] | undefined;
+}
+
+/** `takenOver` is reason code 0x8E, `administrative` 0x98, `quotaExceeded` 0x97 and `unavailable` 0x88. */
+export type EndReason = 'takenOver' | 'administrative' | 'quotaExceeded' | 'unavailable';
+
+/** A connection, as a store sees it. */
+export interface Receiver {
+  /** False while the socket is congested. The store then queues messages until `Session.resume` is called. */
+  readonly writable: boolean;
+  /** Returns false if the packet is too large for the client. The message then counts as delivered (3.1.2.11.4). */
+  send(delivery: Delivery): boolean;
+  /** Sends PUBREL again after a reconnect. */
+  sendRelease(packetId: number): void;
+  /** The store has already detached the connection and dealt with its will. Calls to its `Session` do nothing. */
+  end(reason: EndReason): void;
+}
+
+export interface OpenRequest {
+  readonly clientId: string;
+  readonly username?: string | undefined;
+  /** The client's address, for lists of sessions. */
+  readonly address?: string | undefined;
+  readonly cleanStart: boolean;
+  /** 0 ends the session with its connection. Infinity stands for a persistent session of MQTT 3.1.1. */
+  readonly expirySeconds: number;
+  /** The number of unacknowledged messages that the client accepts. */
+  readonly receiveMaximum: number;
+  readonly will?: Will | undefined;
+}
+
+/** `noSubscribers` is a success (0x10). After `quotaExceeded` (0x97) nobody has got the message. */
+export type PublishResult = 'accepted' | 'noSubscribers' | 'quotaExceeded';
+
+/** One connection's hold on a session. Calls take effect in the order in which they are made. */
+export interface Session {
+  /** Session Present of the CONNACK. */
+  readonly present: boolean;
+  /** What was requested, capped by `StoreLimits.maxSessionExpirySeconds`. */
+  readonly expirySeconds: number;
+  /** Sends what is waiting. Call it after CONNACK (nothing is sent before), after SUBACK, and when the socket drains. */
+  resume(): void;
+  /** False stands for 0x97. Matching retained messages follow with the next `resume`. */
+  subscribe(subscription: Subscription): Answer<boolean>;
+  /** False if there was no such subscription. */
+  unsubscribe(filter: string): Answer<boolean>;
+  /**
+   * With QoS 2, pass the packet identifier. It is remembered together with the message until `release`,
+   * and a repeated publish is accepted without being routed again.
+   */
+  publish(message: Message, packetId?: number): Answer<PublishResult>;
+  /** Whether a QoS 2 message with this identifier awaits its PUBREL. A repetition must not run a pipeline again. */
+  awaitsRelease(packetId: number): boolean;
+  /** Remembers the identifier of a QoS 2 message that a pipeline consumed, and routes nothing. False stands for 0x97. */
+  hold(packetId: number): Answer<boolean>;
+  /** The client sent PUBREL. False stands for 0x92. */
+  release(packetId: number): Answer<boolean>;
+  /** The client sent PUBACK, PUBCOMP, or PUBREC with an error. An unknown identifier is ignored. */
+  acknowledge(packetId: number): void;
+  /** The client sent PUBREC. Send PUBREL after the answer, with 0x92 if it is false. */
+  received(packetId: number): Answer<boolean>;
+  /** The connection has ended. A DISCONNECT may have changed the expiry. */
+  close(how: { readonly publishWill: boolean; readonly expirySeconds?: number | undefined }): void;
+}
+
+export interface SessionSummary {
+  readonly clientId: string;
+  readonly username: string | undefined;
+  readonly address: string | undefined;
+  readonly connected: boolean;
+  readonly subscriptions: readonly { readonly filter: string; readonly qos: QoS }[];
+  /** Messages that are waiting or unacknowledged. */
+  readonly queued: number;
+  /** In milliseconds since 1970. Undefined while the client is connected. */
+  readonly expiresAt: number | undefined;
+}
+
+/** A page of sessions in the order of their client ids. */
+export interface SessionQuery {
+  /** Text that the client id must contain. */
+  readonly contains?: string | undefined;
+  readonly offset: number;
+  readonly limit: number;
+}
+
+export interface StoreFigures {
+  /** With or without a connection. */
+  readonly sessions: number;
+  readonly subscriptions: number;
+  readonly queuedMessages: number;
+  readonly queuedBytes: number;
+  readonly retainedMessages: number;
+  readonly retainedBytes: number;
+}
+
+export interface Store extends AsyncDisposable {
+  /** Ends another connection that has the client id, at whichever proxy. */
+  open(request: OpenRequest, receiver: Receiver): Answer<Session | 'quotaExceeded'>;
+  /** Publishes a message that has no session: a will, or one from the HTTP interface. */
+  publish(message: Message): Answer<PublishResult>;
+  list(query: SessionQuery): Answer<{ readonly total: number; readonly sessions: readonly SessionSummary[] }>;
+  /** Ends the connection and discards the session. False if there is none. */
+  end(clientId: string): Answer<boolean>;
+  /** A shared store returns the last figures that it knows. */
+  figures(): StoreFigures;
+  /** Lower limits discard nothing that is already stored. */
+  setLimits(limits: StoreLimits): void;
+}
+
+/** Why a subscriber did not get a message. */
+export type DropReason = 'queueFull' | 'expired' | 'tooLarge' | 'sessionEnded';
+
+/** What a store needs from its broker. */
+export interface StoreOptions {
+  readonly limits: StoreLimits;
+  /** A will is due. The broker runs it through the Publish pipeline and then calls `Store.publish`. */
+  readonly onWill: (message: Message, client: Pick<OpenRequest, 'clientId' | 'username' | 'address'>) => void;
+  readonly onDrop: (reason: DropReason, count: number) => void;
+}
+
+export interface StoreLimits {
+  readonly maxSessions: number;
+  readonly maxSessionExpirySeconds: number;
+  /** For each session. */
+  readonly maxSubscriptions: number;
+  /** For each session, including unacknowledged messages. */
+  readonly maxQueuedMessages: number;
+  /** For each session. An empty queue takes one message of any size. */
+  readonly maxQueuedBytes: number;
+  /**
+   * What happens to a message of QoS 1 or 2 when the queue of a persistent session is full.
+   * `refuse` answers the publisher with `quotaExceeded`, so no acknowledged message is lost.
+   * `dropOldest` makes room. A session that would end with its connection is ended in the first case.
+   */
+  readonly whenQueueFull: 'refuse' | 'dropOldest';
+  /** For the queues, subscriptions and wills of all sessions together. */
+  readonly maxSessionBytes: number;
+  readonly maxRetainedMessages: number;
+  readonly maxRetainedBytes: number;
+}
+
+const MIB = 1024 * 1024;
+
+export const DEFAULT_STORE_LIMITS: StoreLimits = {
+  maxSessions: 100_000,
+  maxSessionExpirySeconds: 7 * 24 * 3600,
+  maxSubscriptions: 1000,
+  maxQueuedMessages: 100_000,
+  maxQueuedBytes: 32 * MIB,
+  whenQueueFull: 'refuse',
+  maxSessionBytes: 128 * MIB,
+  maxRetainedMessages: 200_000,
+  maxRetainedBytes: 128 * MIB,
+};
