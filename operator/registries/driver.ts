@@ -59,19 +59,6 @@ export interface Driver {
   readonly announcer: Announcer;
 }
 
-/** The reason of the condition `Ready`. */
-export type FailureReason = 'Unreachable' | 'Unauthorized' | 'TLSFailed' | 'BadResponse' | 'AddressRefused';
-
-/** The message appears in status and logs, so it has no credentials and no response bodies. */
-export class RegistryError extends Error {
-  readonly reason: FailureReason;
-
-  constructor(reason: FailureReason, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.reason = reason;
-  }
-}
-
 /**
  * For registries with one request or subscription per service. Runs `follow` for each service, and aborts its signal when
  * no pool names it any more. Rejects as soon as one of them does, and resolves when the link closes.

@@ -17,7 +17,7 @@ import {
   type ServiceRegistrySpec,
 } from '#operator/resources/registry/service-registry.ts';
 import type { RegistryAccess } from '#operator/compile/result.ts';
-import { RegistryError } from './driver.ts';
+import { RegistryError } from './registry-error.ts';
 
 export type Credentials = RegistryAccess['credentials'];
 

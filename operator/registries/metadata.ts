@@ -1,7 +1,8 @@
 // What Consul, Eureka and Nacos have in common: loosely typed JSON, and instances with a map of metadata.
 
 import { createHash } from 'node:crypto';
-import { type Announcement, type Instance, RegistryError } from './driver.ts';
+import type { Announcement, Instance } from './driver.ts';
+import { RegistryError } from './registry-error.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,7 +1,8 @@
 // The session of a key-value store. Its notifications only say which service to read again, so a lost, repeated or
 // reordered one cannot leave a wrong state behind, and a burst of them costs one read.
 
-import { RegistryError, type Instance, type Watch } from './driver.ts';
+import type { Instance, Watch } from './driver.ts';
+import { RegistryError } from './registry-error.ts';
 import type { Link } from './link.ts';
 
 export interface Reader {

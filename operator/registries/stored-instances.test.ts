@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { fc } from '#test/support/property.ts';
-import { RegistryError } from './driver.ts';
+import { RegistryError } from './registry-error.ts';
 import { instancesOf, markedId, markedName } from './stored-instances.ts';
 
 const read = (...values: readonly unknown[]) =>

@@ -2,7 +2,8 @@
 // that the gateway writes.
 
 import { z } from 'zod';
-import { RegistryError, type Instance } from './driver.ts';
+import type { Instance } from './driver.ts';
+import { RegistryError } from './registry-error.ts';
 
 export interface Entry {
   /** The last part of its key or path. */

@@ -9,7 +9,8 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type Clock, systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { pause } from '#operator/kubernetes/back-off.ts';
-import { type Driver, type FailureReason, type Instance, RegistryError, type Watch } from './driver.ts';
+import type { Driver, Instance, Watch } from './driver.ts';
+import { type FailureReason, RegistryError } from './registry-error.ts';
 import { checkInstances } from './instances.ts';
 import { Link, type LinkOptions } from './link.ts';
 

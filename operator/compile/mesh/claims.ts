@@ -50,7 +50,7 @@ export const meshServices: Claims<ServiceClaim> = { name: 'mesh-services', level
 export const meshEntries: Claims<DirectoryEntry> = { name: 'mesh-entries', level: 0, absent: null };
 
 /** By name, then by age. Key: the namespace. */
-export const meshCanaries: Claims<CanaryClaim> = { name: 'mesh-canaries', level: 0, absent: null };
+const meshCanaries: Claims<CanaryClaim> = { name: 'mesh-canaries', level: 0, absent: null };
 
 /** Object keys of the routes whose parent is a Service of their namespace, oldest first. Key: `namespace/name` of it. */
 export const meshRoutes: Claims<string> = { name: 'mesh-routes', level: 0, absent: null };

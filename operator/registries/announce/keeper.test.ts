@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { RegistryError, type Announcement, type Announcer } from '#operator/registries/driver.ts';
+import type { Announcement, Announcer } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { serviceRegistrySchema } from '#operator/resources/registry/service-registry.ts';
 import { AnnouncementKeeper } from './keeper.ts';
 

@@ -4,7 +4,8 @@
 
 import { type Clock, systemClock } from '#proxy/process/clock.ts';
 import { backOffMs, pause } from '#operator/kubernetes/back-off.ts';
-import { type Announcement, type Announcer, RegistryError } from '#operator/registries/driver.ts';
+import type { Announcement, Announcer } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { Link, type LinkOptions } from '#operator/registries/link.ts';
 
 export interface KeeperOptions extends Pick<LinkOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {

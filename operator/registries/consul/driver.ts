@@ -1,7 +1,8 @@
 // Watches Consul with blocking queries. Each service has its own query, and so its own connection. An agent accepts
 // only 200 connections from one address, so many services share one query for all nodes instead.
 
-import { type Driver, eachService, type Instance, RegistryError, type Watch } from '#operator/registries/driver.ts';
+import { type Driver, eachService, type Instance, type Watch } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { type Answer, jsonOf, type Link } from '#operator/registries/link.ts';
 import { inBatches, unexpected } from '#operator/registries/metadata.ts';
 import { poll } from '#operator/registries/poll.ts';

@@ -2,7 +2,7 @@
 // 64-bit numbers are strings, and fields with their default value are left out.
 
 import { z } from 'zod';
-import { RegistryError } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { jsonOf, mostResponseBytes, type Answer, type Link } from '#operator/registries/link.ts';
 
 export interface Pair {

@@ -1,6 +1,7 @@
 // etcd: an instance is the key `<prefix><service>/<id>`. One watch covers the prefix.
 
-import { RegistryError, type Announcement, type Driver, type Instance } from '#operator/registries/driver.ts';
+import type { Announcement, Driver, Instance } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Link } from '#operator/registries/link.ts';
 import { Rereading } from '#operator/registries/rereading.ts';
 import { announcedIn, instancesOf, markedId, markedName, type Entry } from '#operator/registries/stored-instances.ts';

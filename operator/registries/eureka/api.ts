@@ -1,6 +1,7 @@
 // Requests to Eureka, and the instances in its answers.
 
-import { type Instance, RegistryError } from '#operator/registries/driver.ts';
+import type { Instance } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/registries/link.ts';
 import {
   type Fields,

@@ -1,7 +1,8 @@
 // Watches Eureka as its own client does: one full list, and then the recent changes. Each list of changes has a hash
 // that counts all instances by status. If the copy here counts differently, it is fetched again.
 
-import { type Driver, type Instance, RegistryError } from '#operator/registries/driver.ts';
+import type { Driver, Instance } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { jsonOf, type Link } from '#operator/registries/link.ts';
 import { fieldsOf } from '#operator/registries/metadata.ts';
 import { poll } from '#operator/registries/poll.ts';

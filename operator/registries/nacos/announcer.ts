@@ -2,7 +2,8 @@
 // with their connection. A persistent one would make the whole service persistent, and Nacos would then refuse the
 // ephemeral instances of the applications that still run elsewhere.
 
-import { type Announcement, type Announcer, RegistryError } from '#operator/registries/driver.ts';
+import type { Announcement, Announcer } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { expectSuccess, jsonOf, type Link } from '#operator/registries/link.ts';
 import {
   announcementOf,

@@ -1,7 +1,8 @@
 // Watches Nacos by subscriptions over gRPC. Firewalls and load balancers often pass only the HTTP port, so the driver
 // polls over HTTP for as long as the gRPC port does not answer.
 
-import { type Driver, eachService, type Instance, RegistryError, type Watch } from '#operator/registries/driver.ts';
+import { type Driver, eachService, type Instance, type Watch } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Link } from '#operator/registries/link.ts';
 import { type Fields, fieldsOf, inBatches, textOf } from '#operator/registries/metadata.ts';
 import { poll } from '#operator/registries/poll.ts';

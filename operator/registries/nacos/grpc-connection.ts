@@ -3,7 +3,7 @@
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
-import { RegistryError } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { type Link, mostResponseBytes } from '#operator/registries/link.ts';
 import { type Fields, fieldsOf, textOf } from '#operator/registries/metadata.ts';
 import { httpApi } from './http-api.ts';

@@ -1,7 +1,8 @@
 // The HTTP API of Nacos, and its login. Nacos 3.2 has only version 3 of the API, and Nacos 2 only version 1, so each
 // call has both forms and the link remembers which one works.
 
-import { type Instance, RegistryError } from '#operator/registries/driver.ts';
+import type { Instance } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Link } from '#operator/registries/link.ts';
 import {
   type Fields,

@@ -2,7 +2,8 @@
 // that pools name are watched.
 
 import { unescape } from 'node:querystring';
-import { RegistryError, type Announcement, type Driver, type Instance } from '#operator/registries/driver.ts';
+import type { Announcement, Driver, Instance } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Link } from '#operator/registries/link.ts';
 import { Rereading } from '#operator/registries/rereading.ts';
 import { announcedIn, instancesOf, markedId, markedName } from '#operator/registries/stored-instances.ts';

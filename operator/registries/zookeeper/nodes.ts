@@ -1,6 +1,6 @@
 // Reads and writes the nodes of ZooKeeper. A watch fires once, and the next read sets it again; all versions have these.
 
-import { RegistryError } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Field } from './jute.ts';
 import { operations, type Session } from './session.ts';
 

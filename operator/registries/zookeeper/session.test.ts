@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import { RegistryError } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
 import { frameOf } from './jute.ts';

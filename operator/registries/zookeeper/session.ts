@@ -2,7 +2,7 @@
 // and a full read are simpler than resuming. The server answers requests in the order in which it got them.
 
 import type { Socket } from 'node:net';
-import { RegistryError } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Link } from '#operator/registries/link.ts';
 import { frameOf, FrameSplitter, JuteError, JuteReader, type Field } from './jute.ts';
 

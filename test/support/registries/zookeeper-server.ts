@@ -23,7 +23,7 @@ export interface ZooKeeperProcess extends AsyncDisposable {
   expireSessions(): Promise<void>;
 }
 
-export const zookeeperUser = { username: 'ada', password: 'right-secret' };
+const zookeeperUser = { username: 'ada', password: 'right-secret' };
 const [setAcl, ephemeral] = [7, 1];
 
 export async function startZooKeeper(): Promise<RegistryServer> {

@@ -1,0 +1,14 @@
+// Why a registry cannot be read or written.
+
+/** The reason of the condition `Ready`. */
+export type FailureReason = 'Unreachable' | 'Unauthorized' | 'TLSFailed' | 'BadResponse' | 'AddressRefused';
+
+/** The message appears in status and logs, so it has no credentials and no response bodies. */
+export class RegistryError extends Error {
+  readonly reason: FailureReason;
+
+  constructor(reason: FailureReason, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.reason = reason;
+  }
+}
