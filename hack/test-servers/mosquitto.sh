@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Installs mosquitto, mosquitto_pub and mosquitto_sub outside the tree; prints the folder that has them. Safe to run
+# again. Debian's packages are unpacked and not installed, because installing them would start a broker.
+set -euo pipefail
+
+cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/mosquitto"
+if ! [ -e "$cache/complete" ]; then
+  command -v apt-get >/dev/null || { echo 'mosquitto is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
+  mkdir -p "$cache/unpacked"
+  cd "$cache"
+  apt-get update -qq >&2
+  packages=$(apt-get install -s --no-install-recommends mosquitto mosquitto-clients | awk '$1 == "Inst" { print $2 }')
+  # shellcheck disable=SC2086 -- a list
+  apt-get -qq -o APT::Sandbox::User=root download mosquitto mosquitto-clients $packages >&2
+  for package in *.deb; do dpkg-deb -x "$package" unpacked; done
+  rm -f ./*.deb
+  libraries=$(find "$cache/unpacked" -type d -name '*-linux-gnu' -printf '%p:')
+  for program in sbin/mosquitto bin/mosquitto_pub bin/mosquitto_sub; do
+    cat >"${program#*/}" <<SCRIPT
+#!/bin/sh
+LD_LIBRARY_PATH=${libraries%:} exec $cache/unpacked/usr/$program "\$@"
+SCRIPT
+    chmod +x "${program#*/}"
+  done
+  touch complete
+fi
+echo "$cache"
