@@ -81,6 +81,9 @@ references:
 registries:
   # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos and ZooKeeper.
   enabled: false
+mqtt:
+  # Read MQTTProxies. A port for MQTT is an entry of proxy.ports with `mqttNamespace`.
+  enabled: false
 customFilters:
   # Run Custom filters from ConfigMaps in the namespace of the release. Whoever can write ConfigMaps there can then run
   # code in the proxies. Needs references.configMaps.

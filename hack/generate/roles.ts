@@ -10,6 +10,7 @@ import {
   gatewayApiRules,
   knativeRules,
   meshRules,
+  mqttRules,
   registryRules,
 } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
@@ -27,6 +28,7 @@ const conditions = {
   gatewayAPI: '(.Values.gatewayAPI).enabled',
   mesh: '(.Values.mesh).enabled',
   registries: '(.Values.registries).enabled',
+  mqtt: '(.Values.mqtt).enabled',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 } as const;
 
@@ -63,7 +65,7 @@ function admittedTemplate(): string {
 }
 
 function scopeTemplate(scope: AccessScope): string {
-  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules]
+  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules, ...mqttRules]
     .filter((rule) => rule.scope === scope)
     .map(ruleText);
   return `\n{{- define "easegress.access.${scope}" -}}\n${rules.join('')}{{- end -}}\n`;

@@ -1,4 +1,4 @@
-// Certificate units: one for each certificate of an HTTPServer, from its own fields or from a Secret. They are live units,
+// Certificate units: one for each certificate of an HTTPServer or MQTTProxy, inline or from a Secret. They are live units,
 // so a renewed certificate is served from the next handshake on. An invalid certificate or a missing Secret becomes an empty
 // unit, which makes proxies keep the previous certificate. If a reference to a Secret is not granted, there is no unit, and
 // proxies drop its certificate. Expiry is checked in operator/status.
@@ -12,10 +12,12 @@ import type { Reader } from './graph.ts';
 import type { CompiledUnit } from './result.ts';
 import { secretFault, secretPair } from './secret-pairs.ts';
 
+type CertificateFields = Pick<HttpServerSpec, 'certificates' | 'unusableCertificates' | 'certificateRefs'>;
+
 /** Certificates from Secrets. Their units are named after the Secret, so that the order of references does not matter. */
 export function referredCertificates(
   read: Reader,
-  { certificateRefs }: HttpServerSpec,
+  { certificateRefs }: CertificateFields,
   source: Source,
   former: ReadonlyMap<string, CompiledUnit>,
 ): { readonly units: readonly CompiledUnit[]; readonly diagnostics: readonly Diagnostic[] } {
@@ -52,7 +54,7 @@ function labelOf(reference: Reference, source: Source): string {
 
 /** In order of preference: if several are valid for a name, the first is served. */
 export function certificateUnits(
-  { certificates, unusableCertificates }: HttpServerSpec,
+  { certificates, unusableCertificates }: CertificateFields,
   source: Source,
   former: ReadonlyMap<string, CompiledUnit>,
 ): CompiledUnit[] {
@@ -71,7 +73,7 @@ export const noCertificate: CertificateContent = { certificate: '', key: '', nam
 
 /** The certificate for clients without SNI, on a port whose settings come from this server. */
 export function defaultCertificateOf(
-  { certificates, unusableCertificates, certificateRefs }: HttpServerSpec,
+  { certificates, unusableCertificates, certificateRefs }: CertificateFields,
   source: Source,
 ): string | null {
   const [reference] = certificateRefs;
@@ -83,5 +85,7 @@ export function defaultCertificateOf(
 const longestLabel = 253;
 
 function certificateName(label: string, { origin }: Source): string {
-  return `certificate/${origin.namespace}/${origin.name}/${label.length > longestLabel ? digest(label) : label}`;
+  // An HTTPServer may have the same name.
+  const kind = origin.kind === 'MQTTProxy' ? 'MQTTProxy/' : '';
+  return `certificate/${kind}${origin.namespace}/${origin.name}/${label.length > longestLabel ? digest(label) : label}`;
 }

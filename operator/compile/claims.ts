@@ -33,6 +33,7 @@ import { defaultCertificateOf } from './certificates.ts';
 import { listenerCell, portClaimOf, portOrder } from './listeners.ts';
 import { meshClaims, type MeshClaimValue, meshServices } from './mesh/claims.ts';
 import { sidecarCell } from './mesh/sidecar.ts';
+import { mqttPortClaims } from './mqtt-port.ts';
 import { routeMemberOf } from './route-members.ts';
 import { serviceUses, sliceUses } from './tenancy/addresses.ts';
 import { type AreaClaim, areaClaimsOf, hostAreaClaims, memberAreaClaims } from './tenancy/areas.ts';
@@ -84,6 +85,10 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
   }
   if (tenancy === 'strict' && (object?.kind === 'HTTPServer' || object?.kind === 'Ingress')) {
     for (const claim of areaClaimsOf(object)) add(claim.kind, claim);
+  }
+  if (object?.kind === 'MQTTProxy' && object.spec.port !== undefined) {
+    const member = precedenceText(precedenceOf(source, object.createdAt));
+    add(mqttPortClaims, { key: String(object.spec.port), member, value: source.origin });
   }
   if (object?.kind === 'EndpointSlice') {
     const service = serviceOf(object);

@@ -39,6 +39,7 @@ import { ingressOfFiles, type IngressOptions, ingressOptions } from './ingress/o
 import { ingressCell } from './ingress/ingresses.ts';
 import { knativeIngressCell } from './knative/ingresses.ts';
 import { serviceMeshCell } from './mesh/service-mesh.ts';
+import { mqttProxyCell } from './mqtt-proxy.ts';
 import { discovered } from './registries/pools.ts';
 import { registriesHome, registryCell } from './registries/registry.ts';
 import type { CompiledUnit, CompileDelta, RegistryAccess } from './result.ts';
@@ -250,6 +251,7 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   FunctionSpec: functionCell,
   ServiceRegistry: registryCell,
   ServiceMesh: serviceMeshCell,
+  MQTTProxy: mqttProxyCell,
   Ingress: ingressCell,
   IngressClass: classCell,
   GatewayClass: gatewayClassCell,

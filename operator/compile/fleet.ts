@@ -18,8 +18,9 @@ export interface Fleet {
 /** Null for a folder of manifests. Key: ``. */
 export const fleetInput: InputKind<Fleet | null> = { name: 'fleet', level: 0, absent: null };
 
+/** Only ports for HTTP. */
 export function fleetPort(read: Reader, port: string): FleetPort | undefined {
-  return read.get(fleetInput, '')?.ports.find((each) => String(each.port) === port);
+  return read.get(fleetInput, '')?.ports.find((each) => String(each.port) === port && each.mqttNamespace === undefined);
 }
 
 /** Has no namespace, so that no object of a cluster can have the same key. */

@@ -110,7 +110,7 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
   const port = String(spec.port);
   const settings = read.get(settingsCell, port);
   if (settings === null) {
-    const diagnostics = read.get(fleetInput, '') === null ? [] : [notExposed(spec, parsed)];
+    const diagnostics = read.get(fleetInput, '') === null ? [] : [notExposed(read, spec, parsed)];
     return { listener: null, https: false, closed: true, diagnostics };
   }
   const claim = portClaimOf(spec, parsed);
@@ -135,7 +135,11 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
 }
 
 /** The message contains the missing line for the values of the chart. */
-function notExposed({ port, https }: HttpServerSpec, { source }: Pick<Parsed, 'source'>): Diagnostic {
+function notExposed(read: Reader, { port, https }: HttpServerSpec, { source }: Pick<Parsed, 'source'>): Diagnostic {
+  if (read.get(fleetInput, '')?.ports.some((each) => each.port === port) === true) {
+    const message = `port ${port} is for MQTT in \`proxy.ports\` of the chart; choose another port`;
+    return diagnostic('PortNotExposed', source.origin, 'spec.port', message);
+  }
   const line = `- {name: port-${port}, port: ${port}${https ? ', https: true' : ''}}`;
   const message =
     port === 0

@@ -15,6 +15,7 @@ import { hostsOf } from './host-matches.ts';
 import { hostConflicts, precedenceOf } from './hosts.ts';
 import { objects, type Parsed } from './inputs.ts';
 import { meshBackend } from './mesh/ingress.ts';
+import { mqttBackend } from './mqtt-proxy.ts';
 import { attach } from './listeners.ts';
 import {
   type GlobalFilterState,
@@ -208,6 +209,9 @@ function backendOf(
   }
   if (path.meshService !== undefined) {
     return { ...closed, ...meshBackend(read, path.meshService, { object: source.origin, path: `${at}.meshService` }) };
+  }
+  if (path.mqttProxy !== undefined) {
+    return { ...closed, ...mqttBackend(read, path.mqttProxy, { object: source.origin, path: `${at}.mqttProxy` }) };
   }
   const { namespace } = source.origin;
   const state = pipelineState(read, namespace, path.backend);

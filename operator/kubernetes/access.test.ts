@@ -1,10 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { resourceKinds } from '#operator/resources/index.ts';
-import { accessRules, type AccessRule, gatewayApiRules, knativeRules, meshRules, registryRules } from './access.ts';
+import {
+  accessRules,
+  type AccessRule,
+  gatewayApiRules,
+  knativeRules,
+  meshRules,
+  mqttRules,
+  registryRules,
+} from './access.ts';
 import { functionRules } from './function-access.ts';
 
 const verbsOn = (group: string, resource: string): string[] =>
-  [...accessRules, ...functionRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules]
+  [...accessRules, ...functionRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules, ...mqttRules]
     .filter((rule) => rule.group === group && rule.resources.includes(resource))
     .flatMap(({ verbs }) => verbs)
     .toSorted();

@@ -6,6 +6,7 @@ import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
 import { podKind } from '#operator/resources/pod.ts';
+import { mqttProxyKind } from '#operator/resources/mqtt-proxy.ts';
 import { serviceRegistryKind } from '#operator/resources/registry/service-registry.ts';
 import { serviceMeshKind } from '#operator/resources/service-mesh.ts';
 
@@ -29,6 +30,7 @@ export interface AccessRule {
     | 'registries'
     | 'injection'
     | 'mesh'
+    | 'mqtt'
     | 'nodes'
     | 'configMaps'
     | 'knative'
@@ -244,6 +246,19 @@ export const registryRules: readonly AccessRule[] = [
     verbs: ['patch'],
     feature: 'registries',
     why: 'ServiceRegistries get no conditions',
+  },
+];
+
+/** Only granted with `mqtt.enabled`. */
+export const mqttRules: readonly AccessRule[] = [
+  readerOf(mqttProxyKind),
+  {
+    scope: 'watched',
+    group: ownGroup,
+    resources: [`${mqttProxyKind.plural}/status`],
+    verbs: ['patch'],
+    feature: 'mqtt',
+    why: 'MQTTProxies get no conditions',
   },
 ];
 

@@ -26,13 +26,15 @@ export interface UnitStep {
 export interface UnitTables {
   readonly units: ReadonlyMap<string, KnownUnit>;
   readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
-  /** Listeners and functions: the units that an audience selects. */
+  /** Listeners, brokers and functions: the units that an audience selects. */
   roots(): Iterable<KnownUnit>;
 }
 
 /** A runner gets functions and never a listener, whatever the listener's audience is called. */
 export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean {
-  if (unit.kind === 'listener') return audiences.includes(unit.content.audience) && !isRunner(audiences);
+  if (unit.kind === 'listener' || unit.kind === 'broker') {
+    return audiences.includes(unit.content.audience) && !isRunner(audiences);
+  }
   if (unit.kind !== 'function') return false;
   return audiences.includes(runnerAudience(unit.content.namespace)) || audiences.includes(allFunctions);
 }

@@ -85,7 +85,8 @@ export class Views {
     }
     if (after !== undefined) {
       this.units.set(after.unit.name, after);
-      if (after.unit.kind === 'listener' || after.unit.kind === 'function') this.rootNames.add(after.unit.name);
+      const { kind } = after.unit;
+      if (kind === 'listener' || kind === 'broker' || kind === 'function') this.rootNames.add(after.unit.name);
       if (after.hangsOn !== null) {
         const owners = this.ownersOf.get(after.hangsOn);
         if (owners === undefined) this.ownersOf.set(after.hangsOn, new Set([after.unit.name]));

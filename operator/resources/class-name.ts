@@ -9,8 +9,10 @@ export function classNameOf(spec: Readonly<Record<string, unknown>>): string {
   return typeof className === 'string' && className !== '' ? className : defaultClassName;
 }
 
+const kindsWithClass = new Set(['HTTPServer', 'FunctionSpec', 'ServiceRegistry', 'ServiceMesh', 'MQTTProxy']);
+
 export function hasClass(kind: string): boolean {
-  return kind === 'HTTPServer' || kind === 'FunctionSpec' || kind === 'ServiceRegistry' || kind === 'ServiceMesh';
+  return kindsWithClass.has(kind);
 }
 
 /** True for kinds without a class. */

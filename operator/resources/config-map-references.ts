@@ -8,7 +8,14 @@ import { functionReferences } from './function-references.ts';
 import { hasNginxClass } from './nginx-class.ts';
 import type { RawObject } from './object.ts';
 
-const kinds: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter', 'HTTPServer', 'ServiceRegistry']);
+const kinds: ReadonlySet<string> = new Set([
+  'Pipeline',
+  'Filter',
+  'GlobalFilter',
+  'HTTPServer',
+  'ServiceRegistry',
+  'MQTTProxy',
+]);
 /** Maximum number per object. Further ones are ignored. */
 const most = 1024;
 

@@ -3,7 +3,7 @@
 // The fields and their schemas are those of HTTPServer. compile/fleet.ts compiles them.
 
 import { z } from 'zod';
-import { integer, list } from '#proxy/primitives/fields.ts';
+import { integer, list, requiredText } from '#proxy/primitives/fields.ts';
 import { formatPath } from './finding.ts';
 import { httpServerSchema } from './http-server.ts';
 import { readClientPolicy } from './read-certificates.ts';
@@ -32,6 +32,10 @@ export const fleetPortSchema = httpServerSchema
       .meta({ description: 'Name of the port in the Service and the Pod.' }),
     port: integer('Port that clients connect to and HTTPServers name.', 1, 65_535),
     bindPort: integer('Port that proxies listen on. Default: the same as `port`.', 1, 65_535).optional(),
+    mqttNamespace: requiredText(
+      'Makes it a port for MQTT, which only an MQTTProxy in this namespace can use.',
+      63,
+    ).optional(),
   });
 
 export type FleetPort = Omit<z.infer<typeof fleetPortSchema>, 'bindPort'> & {
@@ -41,6 +45,7 @@ export type FleetPort = Omit<z.infer<typeof fleetPortSchema>, 'bindPort'> & {
   readonly clientCrl: string;
 };
 
+const mqttFields: ReadonlySet<string> = new Set(['name', 'port', 'bindPort', 'mqttNamespace']);
 const maxPorts = 64;
 const fleetSchema = z.strictObject({ ports: list(fleetPortSchema, maxPorts, 'Ports of the fleet.').min(1) });
 
@@ -65,6 +70,13 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
     }
     if (!port.https && (port.tls !== undefined || port.caCertBase64 !== undefined)) {
       faults.push(`ports[${index}]: TLS settings require \`https: true\``);
+    }
+    if (port.mqttNamespace !== undefined) {
+      // The schema has accepted it as a list of objects.
+      const fields = Object.keys((stated as object[])[index] ?? {});
+      for (const field of fields.filter((each) => !mqttFields.has(each))) {
+        faults.push(`ports[${index}]: a port for MQTT takes its settings from the MQTTProxy; move \`${field}\` there`);
+      }
     }
     return { ...port, bindPort: port.bindPort ?? port.port, clientCa: clients.clientCa, clientCrl: clients.clientCrl };
   });

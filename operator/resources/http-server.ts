@@ -71,6 +71,10 @@ const pathSchema = z
       'Service of a ServiceMesh in this namespace, to call instead of a pipeline.',
       63,
     ).optional(),
+    mqttProxy: requiredText(
+      'MQTTProxy in this namespace that serves MQTT over WebSocket, instead of a pipeline.',
+      253,
+    ).optional(),
     clientMaxBodySize: integer(
       'Maximum request body size in bytes. 0 uses the limit of the server; a negative value disables the limit.',
       -1 * bytes,

@@ -15,6 +15,7 @@ import { ingressClassKind } from './ingress-class.ts';
 import { ingressKind } from './ingress.ts';
 import type { ResourceKind } from './kind.ts';
 import { knativeIngressKind } from './knative-ingress.ts';
+import { mqttProxyKind } from './mqtt-proxy.ts';
 import { namespaceKind } from './namespace.ts';
 import { pipelineKind } from './pipeline.ts';
 import { podKind } from './pod.ts';
@@ -33,6 +34,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   functionKind,
   serviceMeshKind,
   serviceRegistryKind,
+  mqttProxyKind,
   serviceKind,
   endpointSliceKind,
   ingressKind,

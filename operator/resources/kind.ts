@@ -40,7 +40,7 @@ export interface ResourceKind {
   /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
   /** In a cluster, only read if this feature is enabled. `functions`: only in the namespaces that run functions. */
-  readonly feature?: 'mesh' | 'registries' | 'configMaps' | 'functions' | 'knative' | 'gatewayAPI';
+  readonly feature?: 'mesh' | 'mqtt' | 'registries' | 'configMaps' | 'functions' | 'knative' | 'gatewayAPI';
   readonly description: string;
   readonly schema: z.ZodObject;
   readonly columns: readonly {

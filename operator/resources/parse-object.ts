@@ -13,6 +13,7 @@ import { readFields } from './read-fields.ts';
 import { readFunction } from './read-function.ts';
 import { readIngress } from './read-ingress.ts';
 import { readHttpServer } from './read-http-server.ts';
+import { readMqttProxy } from './read-mqtt-proxy.ts';
 import { readServiceMesh } from './read-service-mesh.ts';
 import { regexpFault } from './regexp-bounds.ts';
 import { readFilterObject, readGlobalFilter, readPipeline, type Reading } from './read-pipeline.ts';
@@ -60,6 +61,7 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   FunctionSpec: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
   ServiceMesh: ({ spec }) => readBounded(spec, () => readServiceMesh(spec)),
   ServiceRegistry: ({ spec }) => readRegistry(spec),
+  MQTTProxy: ({ spec }) => readMqttProxy(spec),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
   Gateway: ({ spec }) => readGateway(spec),
   HTTPRoute: ({ spec }) => readHttpRoute(spec),

@@ -94,7 +94,11 @@ export function below(finding: Finding, place: FieldPath): Finding {
 function checkPath(path: RuleFields['paths'][number]): Finding[] {
   const found: Finding[] = [];
   const pool = path.backendPool;
-  if (path.meshService !== undefined) {
+  if (path.mqttProxy !== undefined) {
+    const other = (['backend', 'backendPool', 'meshService'] as const).find((field) => (path[field] ?? '') !== '');
+    const message = `the path has both \`mqttProxy\` and \`${other}\`; remove one of them`;
+    if (other !== undefined) found.push({ code: 'BackendMissing', path: [], message });
+  } else if (path.meshService !== undefined) {
     const message = `the path has both \`meshService\` and \`${pool === undefined ? 'backend' : 'backendPool'}\`; remove one of them`;
     if (path.backend !== '' || pool !== undefined) found.push({ code: 'BackendMissing', path: [], message });
   } else if ((path.backend === '') === (pool === undefined)) {

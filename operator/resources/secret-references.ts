@@ -7,6 +7,7 @@ import { objectsNamed } from '#operator/nginx/translate.ts';
 import { isOfClass } from './class-name.ts';
 import { functionReferences } from './function-references.ts';
 import { knativeClassOf } from './knative-ingress.ts';
+import { mqttProxySchema } from './mqtt-proxy.ts';
 import type { RawObject } from './object.ts';
 import { serviceRegistrySchema } from './registry/service-registry.ts';
 import { tracingSchema } from './tracing.ts';
@@ -34,7 +35,7 @@ export function secretReferences(
   } else if (kind === 'KnativeIngress' && knativeClassOf(annotations) === knativeClass) {
     for (const entry of entries(spec['tls'])) add(entry['secretName'], entry['secretNamespace']);
   } else {
-    if (kind === 'HTTPServer')
+    if (kind === 'HTTPServer' || kind === 'MQTTProxy')
       for (const entry of entries(spec['certificateRefs'])) add(entry['name'], entry['namespace']);
     for (const name of functionReferences(object, 'Secret')) add(name, namespace);
     for (const { source } of filterSources(kind, spec)) {
@@ -53,6 +54,7 @@ export function fileReferences({ kind, spec }: RawObject): readonly string[] {
 function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
   if (kind === 'HTTPServer') return sourcesIn(tracingSchema, spec['tracing']);
   if (kind === 'ServiceRegistry') return sourcesIn(serviceRegistrySchema, spec);
+  if (kind === 'MQTTProxy') return sourcesIn(mqttProxySchema, spec);
   return filtersIn(kind, spec).flatMap(sourcesOf);
 }
 

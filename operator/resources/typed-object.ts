@@ -15,6 +15,7 @@ import type { HttpServerSpec } from './http-server.ts';
 import type { IngressClassSpec } from './ingress-class.ts';
 import type { IngressSpec } from './ingress.ts';
 import type { KnativeIngressSpec } from './knative-ingress.ts';
+import type { MqttProxySpec } from './mqtt-proxy.ts';
 import type { RawObject } from './object.ts';
 import type { PipelineSpec } from './pipeline.ts';
 import type { ReferenceGrantSpec } from './reference-grant.ts';
@@ -32,6 +33,7 @@ interface Specs {
   ControllerRevision: FunctionRevisionSpec;
   ServiceMesh: ServiceMeshSpec;
   ServiceRegistry: ServiceRegistrySpec;
+  MQTTProxy: MqttProxySpec;
   Service: ServiceSpec;
   EndpointSlice: EndpointSliceSpec;
   Ingress: IngressSpec;

@@ -2,11 +2,16 @@
 // renders them from `proxy.ports`. They do not apply to a folder of manifests.
 
 import { z } from 'zod';
+import { oneOf } from '#proxy/process/flags.ts';
 import { readFleetPorts, type FleetPort } from '#operator/resources/fleet-port.ts';
 
 const dnsName = 'lower-case letters, digits, `-` and `.`, 100 at most, such as edge';
 
 export const fleetFields = {
+  mqtt: oneOf('true', 'false')
+    .transform((text) => text === 'true')
+    .prefault('false')
+    .describe("read the cluster's MQTTProxies; those in files are always read"),
   fleetPorts: z
     .string()
     .max(262_144)
@@ -40,7 +45,7 @@ export function ingressPortFault(settings: {
     [http, false],
     [https, true],
   ] as const) {
-    const port = settings.fleetPorts.find((each) => each.port === number);
+    const port = settings.fleetPorts.find((each) => each.port === number && each.mqttNamespace === undefined);
     if (port?.https === tls) continue;
     const is = port === undefined ? 'is not among them' : tls ? 'has no `https`' : 'has `https`';
     const wanted = `{"name":"${tls ? 'https' : 'http'}","port":${number}${tls ? ',"https":true' : ''}}`;
@@ -64,7 +69,11 @@ export function privatePortFault(settings: {
   if ((ingressPorts.length > 0 ? ingressPorts : usual).includes(privatePort)) {
     return { path, message: 'a port other than those of --ingress-ports, which are public' };
   }
-  if (!kubernetes || fleetPorts.some(({ port, https }) => port === privatePort && !https)) return null;
+  if (
+    !kubernetes ||
+    fleetPorts.some(({ port, https, mqttNamespace }) => port === privatePort && !https && mqttNamespace === undefined)
+  )
+    return null;
   return {
     path,
     message: `a port of --fleet-ports without \`https\`; add {"name":"private","port":${privatePort}} there`,

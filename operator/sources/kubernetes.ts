@@ -49,6 +49,8 @@ export interface KubernetesOptions {
   readonly mesh?: boolean;
   /** Whether ServiceRegistries are read. Default: no. */
   readonly registries?: boolean;
+  /** Whether MQTTProxies are read. Default: no. */
+  readonly mqtt?: boolean;
   /** Its options can name ConfigMaps. */
   readonly nginx?: NginxOptions;
   /** Default: those that the operator knows. */
@@ -148,6 +150,7 @@ class ClusterSource implements KubernetesSource {
       if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
       if (kind.feature === 'gatewayAPI' && !gatewayApi) continue;
       if (kind.feature === 'mesh' && this.options.mesh !== true) continue;
+      if (kind.feature === 'mqtt' && this.options.mqtt !== true) continue;
       if (kind.feature === 'registries' && this.options.registries !== true) continue;
       if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
       if (kind.feature === 'functions') {

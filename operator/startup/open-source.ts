@@ -71,6 +71,7 @@ export function clusterSource(settings: OperatorSettings, client: ApiClient, log
     configMaps,
     gatewayApi: settings.gatewayApi,
     registries: settings.registries,
+    mqtt: settings.mqtt,
     mesh: settings.mesh,
     functionNamespaces: settings.functionNamespaces,
     knativeClass: servedKnativeClass(settings),

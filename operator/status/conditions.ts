@@ -76,6 +76,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'PipelineInvalid',
   'GlobalFilterNotFound',
   'FunctionNotFound',
+  'MQTTProxyNotFound',
   'RevisionNotFound',
   'ValueNotFound',
   'ValueInvalid',
@@ -95,6 +96,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
 /** Findings that keep an object from being served as it is, whatever else is said about it. */
 const aboutServing: ReadonlySet<DiagnosticCode> = new Set([
   'PortNotExposed',
+  'MQTTPortTaken',
   'EarlierVersionServed',
   'CanaryNotServed',
   'RuntimeNeedsCluster',

@@ -2,7 +2,9 @@
 // cause and a remedy, from which the reference page is generated. The proxy uses the catalogue too, because its rejections
 // end up in the same conditions as findings of the operator.
 
+import { mqttDiagnostics } from './mqtt-diagnostics.ts';
 import { poolDiagnostics } from './pool-diagnostics.ts';
+import { portDiagnostics } from './port-diagnostics.ts';
 import { backendDiagnostics } from './backend-diagnostics.ts';
 import { filterDiagnostics } from './filter-diagnostics.ts';
 import { functionDiagnostics } from './function-diagnostics.ts';
@@ -315,24 +317,13 @@ export const diagnosticCodes = {
   },
   // ── ports and hosts ──
   ...poolDiagnostics,
+  ...mqttDiagnostics,
   ...tenancyDiagnostics,
   ...knativeDiagnostics,
   ...meshDiagnostics,
   ...gatewayDiagnostics,
   ...backendDiagnostics,
-  PortSettingConflict: {
-    severity: 'error',
-    title: 'Port settings conflict',
-    cause:
-      'All servers on a port share its settings. Another HTTPServer, or in a cluster the chart, has set them differently. Until they agree, the server answers 503.',
-    remedy: 'Use the same values, or another port.',
-  },
-  PortNotExposed: {
-    severity: 'error',
-    title: 'Port is not open',
-    cause: 'In a cluster the chart configures the ports of the proxies, and this one is not among them.',
-    remedy: 'Add the line that the message names to `proxy.ports` in the values of the chart, or use another port.',
-  },
+  ...portDiagnostics,
   HostConflict: {
     severity: 'warning',
     title: 'Host is used twice',

@@ -5,6 +5,7 @@
 //                                      └───────▶ value
 //      (an owner names its listener; everything else points to the right)
 //   listener, owner ──▶ certificate (live)
+//   listener, rule ──▶ broker ──▶ pipeline (broker-unit.ts)
 //   function: for runners only (function-unit.ts)
 //
 // Live units (endpoints, certificate) change in place, have a sequence of their own and are no part of a version.
@@ -16,6 +17,7 @@
 
 import { z } from 'zod';
 import { accessLogContent } from './access-log.ts';
+import { brokerContent, listenerMqtt } from './broker-unit.ts';
 import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
 import { meshFields } from './mesh-identity.ts';
@@ -82,6 +84,7 @@ const listenerContent = z.strictObject({
   /** Set if and only if the listener serves https. */
   tls: tlsContent.optional(),
   meshTls: meshFields.listener,
+  mqtt: listenerMqtt.optional().meta({ since: 14, protects: true }),
   /** Networks whose forwarding headers are trusted. This and the next field default to the process settings. */
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
@@ -418,6 +421,7 @@ export const unitKinds = {
   endpoints: { content: endpointsContent, live: true },
   certificate: { content: certificateContent, live: true },
   function: { content: functionContent, live: false },
+  broker: { content: brokerContent, live: false },
 } as const;
 
 export type UnitKind = keyof typeof unitKinds;
@@ -448,9 +452,12 @@ export type AnyUnit = { [K in UnitKind]: Unit<K> }[UnitKind];
 export function unitReferences(unit: AnyUnit): string[] {
   switch (unit.kind) {
     case 'listener': {
-      const certificate = unit.content.tls?.defaultCertificate ?? null;
-      return certificate === null ? [] : [certificate];
+      const { tls, mqtt } = unit.content;
+      const ofMqtt = mqtt === undefined ? [] : [mqtt.broker, ...mqtt.certificates];
+      return [...new Set(ofMqtt.concat(tls?.defaultCertificate ?? []))];
     }
+    case 'broker':
+      return [...new Set(Object.values(unit.content.service?.pipelines ?? {}))];
     case 'value':
     case 'endpoints':
     case 'certificate':

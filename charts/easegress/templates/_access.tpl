@@ -161,6 +161,18 @@
   resources: [serviceregistries/status]
   verbs: [patch]
 {{- end }}
+{{- if (.Values.mqtt).enabled }}
+# Without this rule, MQTT is not served.
+- apiGroups: [easegress.megaease.com]
+  resources: [mqttproxies]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.mqtt).enabled }}
+# Without this rule, MQTTProxies get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [mqttproxies/status]
+  verbs: [patch]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.own" -}}
@@ -325,7 +337,7 @@
 {{- define "easegress.admitted" -}}
 - apiGroups: [easegress.megaease.com]
   apiVersions: [v1alpha1]
-  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries]
+  resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, mqttproxies]
   operations: [CREATE, UPDATE]
   scope: Namespaced
 - apiGroups: [networking.k8s.io]

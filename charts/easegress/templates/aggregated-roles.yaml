@@ -7,7 +7,7 @@ kind: ClusterRole
 {{ include "easegress.metadata" (dict "root" . "name" (printf "%s:view" $name) "cluster" true "labels" (dict "rbac.authorization.k8s.io/aggregate-to-view" "true")) }}
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters, functionspecs{{ if (.Values.mesh).enabled }}, servicemeshes{{ end }}{{ if (.Values.registries).enabled }}, serviceregistries{{ end }}]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs{{ if (.Values.mesh).enabled }}, servicemeshes{{ end }}{{ if (.Values.registries).enabled }}, serviceregistries{{ end }}{{ if (.Values.mqtt).enabled }}, mqttproxies{{ end }}]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -15,6 +15,6 @@ kind: ClusterRole
 {{ include "easegress.metadata" (dict "root" . "name" (printf "%s:edit" $name) "cluster" true "labels" (dict "rbac.authorization.k8s.io/aggregate-to-edit" "true" "rbac.authorization.k8s.io/aggregate-to-admin" "true")) }}
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters, functionspecs{{ if (.Values.mesh).enabled }}, servicemeshes{{ end }}{{ if and (.Values.registries).enabled (ne (toString .Values.tenancy) "strict") }}, serviceregistries{{ end }}]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs{{ if (.Values.mesh).enabled }}, servicemeshes{{ end }}{{ if and (.Values.registries).enabled (ne (toString .Values.tenancy) "strict") }}, serviceregistries{{ end }}{{ if (.Values.mqtt).enabled }}, mqttproxies{{ end }}]
     verbs: [create, update, patch, delete, deletecollection]
 {{- end }}

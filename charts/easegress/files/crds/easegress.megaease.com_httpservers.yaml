@@ -1487,6 +1487,11 @@ spec:
                               minLength: 1
                               maxLength: 63
                               description: Service of a ServiceMesh in this namespace, to call instead of a pipeline.
+                            mqttProxy:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: MQTTProxy in this namespace that serves MQTT over WebSocket, instead of a pipeline.
                             clientMaxBodySize:
                               type: integer
                               description: Maximum request body size in bytes. 0 uses the limit of the server; a negative value disables the limit.

@@ -125,6 +125,9 @@ spec:
             {{- if (.Values.references).configMaps }}
             - --config-maps=true
             {{- end }}
+            {{- if (.Values.mqtt).enabled }}
+            - --mqtt=true
+            {{- end }}
             {{- if (.Values.registries).enabled }}
             - --registries=true
             - --restrict-upstreams={{ .Values.proxy.restrictUpstreams }}

@@ -1,0 +1,69 @@
+// The unit of an MQTTProxy: its broker. Name: `broker/<namespace>/<name>`. Every proxy of the audience runs it, with or
+// without a port. A listener names it in `mqtt.broker`, and a route for WebSocket clients names it as its pipeline.
+
+import { z } from 'zod';
+
+export const packetTypes = ['Connect', 'Disconnect', 'Publish', 'Subscribe', 'Unsubscribe'] as const;
+
+const unitName = z.string().min(1).max(1024);
+const count = z.number().int().min(0);
+
+/** At most `requests` packets and `bytes` bytes in each period. 0 disables a limit. */
+const rateLimit = z.strictObject({ requests: count, bytes: count, periodMs: count.min(1) });
+
+const redisStore = z.strictObject({
+  /** Name or address; IPv6 without brackets. */
+  host: z.string(),
+  port: z.number().int().min(1).max(65535),
+  username: z.string().optional(),
+  password: z.string().meta({ secret: true }).optional(),
+  database: count,
+  tls: z.boolean(),
+  /** PEM. Absent = the system's roots. */
+  ca: z.string().meta({ secret: true }).optional(),
+  /** A tenant says where it leads, which may not be inside the cluster. */
+  outside: z.literal(true).optional(),
+});
+
+/** As `StoreLimits` in mqtt/store/store.ts. */
+const storeLimits = z.strictObject({
+  maxSessions: count,
+  maxSessionExpirySeconds: count,
+  maxSubscriptions: count,
+  maxQueuedMessages: count,
+  maxQueuedBytes: count,
+  whenQueueFull: z.enum(['refuse', 'dropOldest']),
+  maxSessionBytes: count,
+  maxRetainedMessages: count,
+  maxRetainedBytes: count,
+});
+
+const brokerService = z.strictObject({
+  anonymous: z.boolean(),
+  brokerMode: z.boolean(),
+  /** Clients per proxy. 0 is unlimited. */
+  maxConnections: count,
+  connectionLimit: rateLimit.optional(),
+  clientPublishLimit: rateLimit.optional(),
+  maxPacketBytes: count.min(1),
+  retryIntervalMs: count,
+  limits: storeLimits,
+  /** Packets of a type are refused while its pipeline is missing. */
+  pipelines: z.partialRecord(z.enum(packetTypes), unitName),
+  /** Absent = the memory of each proxy. */
+  redis: redisStore.optional(),
+});
+export type BrokerService = z.infer<typeof brokerService>;
+
+export const brokerContent = z.strictObject({
+  audience: z.string(),
+  /** Null while the object has errors. The broker then serves nobody, and keeps its sessions. */
+  service: brokerService.nullable(),
+});
+
+/** Makes a listener pass its connections to a broker. Its `protocol` then only says whether it has TLS. */
+export const listenerMqtt = z.strictObject({ broker: unitName, certificates: z.array(unitName) });
+
+export function brokerUnitName(namespace: string, name: string): string {
+  return `broker/${namespace}/${name}`;
+}

@@ -1,0 +1,30 @@
+// The part of the catalogue (diagnostics.ts) about MQTT.
+
+export const mqttDiagnostics = {
+  MQTTProxyNotFound: {
+    severity: 'error',
+    title: 'MQTTProxy not found',
+    cause: 'A path names an MQTTProxy that does not exist in its namespace, has another class, or has errors.',
+    remedy: 'Create or correct the MQTTProxy, or correct the name. Until then the path answers 503.',
+  },
+  MQTTPortTaken: {
+    severity: 'error',
+    title: 'Port is not available for MQTT',
+    cause:
+      'The port serves HTTP, belongs to another namespace, or is used by an older MQTTProxy. The broker runs, but not on this port.',
+    remedy: 'Use another port.',
+  },
+  MQTTAdmitsNobody: {
+    severity: 'warning',
+    title: 'MQTT clients cannot connect',
+    cause: 'Nothing authenticates the clients of an MQTTProxy, so it refuses them.',
+    remedy: 'Add a rule with a pipeline for `Connect`, or require client certificates with `caCertBase64`.',
+  },
+  MQTTMessagesUnused: {
+    severity: 'warning',
+    title: 'Messages of MQTT clients go nowhere',
+    cause: 'An MQTTProxy neither delivers the messages of its clients to subscribers nor passes them to a pipeline.',
+    remedy:
+      'Set `brokerMode: true`, or add a rule for `Publish`. If clients only receive messages, set `brokerMode: false`.',
+  },
+} as const;
