@@ -1,0 +1,56 @@
+// One connection to Redis or Valkey, through the connect policy. It never reconnects and never repeats a command,
+// because a command whose reply was lost may have run. link.ts starts afresh instead.
+
+import { connect as connectPlainly, isIP, type Socket } from 'node:net';
+import { connect as connectSecurely } from 'node:tls';
+import { AbstractConnector, Redis } from 'ioredis';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+
+export interface RedisServer {
+  /** `host:port`. */
+  readonly address: string;
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  readonly database?: number | undefined;
+  readonly tls?: boolean | undefined;
+  /** PEM. Without it the system's certificate authorities are trusted. */
+  readonly ca?: string | undefined;
+}
+
+export type Policy = Pick<Outbound, 'lookup' | 'checkHost'>;
+
+export function createClient(server: RedisServer, policy: Policy): Redis {
+  class Connector extends AbstractConnector {
+    constructor() {
+      super(0);
+    }
+
+    connect(): Promise<Socket> {
+      return Promise.try(() => (this.stream = dial(server, policy)));
+    }
+  }
+  return new Redis({
+    Connector,
+    // This only makes the library wait for the handshake.
+    ...(server.tls === true && { tls: {} }),
+    username: server.username,
+    password: server.password,
+    db: server.database ?? 0,
+    protocol: 2,
+    lazyConnect: true,
+    retryStrategy: null,
+    enableOfflineQueue: false,
+    enableReadyCheck: false,
+    autoResendUnfulfilledCommands: false,
+    disableClientInfo: true,
+  });
+}
+
+function dial({ address, tls, ca }: RedisServer, policy: Policy): Socket {
+  const [, name = address, port = '6379'] = /^(\[.*\]|[^:]*):(\d+)$/.exec(address) ?? [];
+  const host = name.replace(/^\[(.*)\]$/, '$1');
+  policy.checkHost(host);
+  const options = { host, port: Number(port), lookup: policy.lookup };
+  if (tls !== true) return connectPlainly(options);
+  return connectSecurely({ ...options, ...(isIP(host) === 0 && { servername: host }), ...(ca ? { ca } : {}) });
+}

@@ -1,0 +1,203 @@
+// One membership of a proxy in the store, from connecting to the first failure. It has a random name and a lease, which
+// each run of the script renews. Operations go out in order, one batch at a time, so batches grow with the load.
+//
+// After a failure nobody knows which operations of the last batch ran. The link therefore ends for good, its clients are
+// disconnected, and MQTT's own repetitions after their reconnect settle what was open.
+
+import { randomUUID } from 'node:crypto';
+import type { Redis } from 'ioredis';
+import type { StoreLimits } from '../store/store.ts';
+import { createClient, type Policy, type RedisServer } from './client.ts';
+import { script } from './lua/script.ts';
+import { decodeParcel, type Outcome, type Parcel, type Results } from './protocol.ts';
+
+/** Other proxies take a proxy for dead when it has been silent for this long. */
+const LEASE_MS = 10_000;
+const REPLY_TIMEOUT_MS = 5000;
+const TICK_MS = 500;
+const BATCH_OPERATIONS = 500;
+const BATCH_BYTES = 1024 * 1024;
+/** Above this, messages are refused until the server has caught up. */
+const BACKLOG_BYTES = 32 * 1024 * 1024;
+const OPERATION_BYTES = 512;
+
+export interface LinkOptions {
+  readonly server: RedisServer;
+  readonly policy: Policy;
+  readonly prefix: string;
+  readonly limits: () => StoreLimits;
+  readonly onParcel: (parcel: Parcel) => void;
+  readonly onDrops: (drops: Outcome['drops']) => void;
+  readonly onTick: (tick: Results['tick']) => void;
+  readonly onEviction: (policy: string) => void;
+  readonly onFailure: (error: Error) => void;
+}
+
+interface Waiting {
+  readonly operation: object;
+  readonly body: Buffer | undefined;
+  readonly resolve: (result: never) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class Link {
+  readonly node = randomUUID();
+  readonly #options: LinkOptions;
+  readonly #commands: Redis;
+  /** Hears that another proxy has put something into this one's inbox. */
+  readonly #wakeUps: Redis;
+  readonly #timer = setInterval(() => this.#tick(), TICK_MS).unref();
+  readonly #waiting: Waiting[] = [];
+  #waitingBytes = 0;
+  #digest = '';
+  #joined = false;
+  #leaving = false;
+  #busy = true;
+  #ticking = false;
+  #woken = false;
+  /** Counted in ticks, so that a pause of this process does not look like a silent server. */
+  #silentMs = 0;
+  #failure: Error | undefined;
+
+  constructor(options: LinkOptions) {
+    this.#options = options;
+    this.#commands = createClient(options.server, options.policy);
+    this.#wakeUps = createClient(options.server, options.policy);
+    for (const client of [this.#commands, this.#wakeUps]) {
+      client.on('error', (error: unknown) => this.#fail(error));
+      client.on('end', () => this.#fail(new Error('the server closed the connection')));
+    }
+    this.#wakeUps.on('message', () => {
+      this.#woken = true;
+      this.#schedule();
+    });
+    this.#tick();
+    this.#connect().catch((error: unknown) => this.#fail(error));
+  }
+
+  get congested(): boolean {
+    return this.#waitingBytes > BACKLOG_BYTES;
+  }
+
+  /** Rejects if the link fails first. */
+  run<Kind extends keyof Results>(kind: Kind, fields: object, body?: Buffer): Promise<Results[Kind] | false> {
+    if (this.#failure) return Promise.reject(this.#failure);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ operation: { ...fields, kind }, body, resolve, reject });
+      this.#waitingBytes += OPERATION_BYTES + (body?.length ?? 0);
+      this.#schedule();
+    });
+  }
+
+  /** As `run`, for callers that learn of a failure through `onFailure`. */
+  post<Kind extends keyof Results>(kind: Kind, fields: object, then?: (result: Results[Kind] | false) => void): void {
+    this.run(kind, fields).then(then, () => {});
+  }
+
+  /** Sends what is waiting and gives up the lease. Wills that become due are left to the other proxies. */
+  async leave(): Promise<void> {
+    this.#leaving = true;
+    clearInterval(this.#timer);
+    const timeout = setTimeout(() => this.#fail(new Error('the server did not answer')), REPLY_TIMEOUT_MS);
+    // If this fails, the lease expires instead.
+    if (this.#digest !== '') await this.run('leave', {}).catch(() => {});
+    clearTimeout(timeout);
+    this.#fail(new Error('the store is closed'));
+  }
+
+  async #connect(): Promise<void> {
+    await Promise.all([this.#commands.connect(), this.#wakeUps.connect()]);
+    await this.#wakeUps.subscribe(`${this.#options.prefix}wake:${this.node}`);
+    // Some accounts may not run INFO, and the store works without it.
+    const memory = await this.#commands.info('memory').catch(() => '');
+    const eviction = /^maxmemory_policy:(allkeys\S+)/m.exec(memory)?.[1];
+    if (eviction !== undefined && !/^maxmemory:0\s/m.test(memory)) this.#options.onEviction(eviction);
+    this.#digest = String(await this.#commands.script('LOAD', script));
+    this.#busy = false;
+    this.#schedule();
+  }
+
+  #tick(): void {
+    this.#silentMs += TICK_MS;
+    if (this.#silentMs > REPLY_TIMEOUT_MS) this.#fail(new Error(`no answer within ${REPLY_TIMEOUT_MS / 1000} s`));
+    else this.#sweep();
+  }
+
+  #sweep(): void {
+    if (this.#ticking || this.#leaving) return;
+    this.#ticking = true;
+    this.post('tick', {}, (tick) => {
+      this.#ticking = false;
+      if (tick === false || this.#failure) return;
+      this.#options.onTick(tick);
+      if (tick.unfinished) this.#sweep();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#busy || this.#failure || (this.#waiting.length === 0 && !this.#woken)) return;
+    this.#busy = true;
+    // The packets that this turn of the event loop still reads join the batch.
+    setImmediate(() => void this.#exchange().catch((error: unknown) => this.#fail(error)));
+  }
+
+  async #exchange(): Promise<void> {
+    this.#woken = false;
+    const [head, ...parcels] = await this.#evaluate(this.#nextBatch());
+    if (this.#failure) return;
+    this.#joined = true;
+    this.#silentMs = 0;
+    // The script wrote it.
+    const { results, drops } = JSON.parse(String(head)) as Outcome;
+    // Events go first: a connection that has lost its session must be closed before it can acknowledge anything.
+    for (const parcel of parcels) this.#options.onParcel(decodeParcel(parcel));
+    this.#options.onDrops(drops);
+    const done = this.#waiting.splice(0, Array.isArray(results) ? results.length : 0);
+    for (const [at, { resolve, body }] of done.entries()) {
+      this.#waitingBytes -= OPERATION_BYTES + (body?.length ?? 0);
+      // Each result has the type that `Results` gives for its operation.
+      resolve(results[at] as never);
+    }
+    this.#busy = false;
+    this.#schedule();
+  }
+
+  #nextBatch(): (string | Buffer)[] {
+    const operations: object[] = [];
+    const bodies: Buffer[] = [];
+    let bytes = 0;
+    for (const { operation, body } of this.#waiting) {
+      // Lua counts from 1, and the first argument is the batch itself.
+      operations.push(body === undefined ? operation : { ...operation, body: bodies.push(body) + 1 });
+      bytes += body?.length ?? 0;
+      if (operations.length === BATCH_OPERATIONS || bytes > BATCH_BYTES) break;
+    }
+    const membership = { node: this.node, leaseMs: LEASE_MS, joining: !this.#joined, leaving: this.#leaving };
+    return [JSON.stringify({ ...membership, limits: this.#options.limits(), operations }), ...bodies];
+  }
+
+  async #evaluate(batch: readonly (string | Buffer)[]): Promise<Buffer[]> {
+    const rest = [1, `${this.#options.prefix}state`, ...batch];
+    const reply = await this.#commands.callBuffer('EVALSHA', [this.#digest, ...rest]).catch((error: unknown) => {
+      // Somebody has emptied the server's script cache, so nothing has run.
+      if (String(error).includes('NOSCRIPT')) return this.#commands.callBuffer('EVAL', [script, ...rest]);
+      throw error;
+    });
+    // The script returns a list of strings.
+    return reply as Buffer[];
+  }
+
+  #fail(cause: unknown): void {
+    if (this.#failure) return;
+    // The library's errors carry the command with its arguments, which may be a password or a payload.
+    const reason = cause instanceof Error ? cause.message || String(Reflect.get(cause, 'code')) : String(cause);
+    const failure = new Error(`the store at ${this.#options.server.address} is unavailable: ${reason}`);
+    this.#failure = failure;
+    clearInterval(this.#timer);
+    this.#commands.disconnect();
+    this.#wakeUps.disconnect();
+    this.#options.onFailure(failure);
+    for (const { reject } of this.#waiting.splice(0)) reject(failure);
+    this.#waitingBytes = 0;
+  }
+}

@@ -1,0 +1,122 @@
+// The script's part for the messages of one session. A message waits in `queue:ID`, moves to `inflight:ID` when it gets
+// a packet identifier, and is deleted when the client has acknowledged it. A proxy only ever holds copies.
+
+export const queues = /* lua */ `
+-- These bound what a proxy holds for a client that does not read.
+local MAX_INFLIGHT, MAX_INFLIGHT_BYTES = 1000, 1024 * 1024
+
+local function isExpired(entry) return entry.expiresAt and entry.expiresAt <= now end
+
+local function charge(session, entry, sign)
+  session.count, session.bytes = session.count + sign, session.bytes + sign * entry.size
+  add('queuedMessages', sign)
+  add('queuedBytes', sign * entry.size)
+  refer(entry.message, sign)
+end
+
+local function transmit(session, entry, packetId, dup)
+  if entry.released then
+    return tell(session.node, { kind = 'release', connection = session.connection, packetId = packetId })
+  end
+  return tell(session.node, {
+    kind = 'deliver', connection = session.connection, packetId = packetId, dup = dup,
+    qos = entry.qos, retain = entry.retain, identifiers = entry.identifiers,
+  }, entry.message)
+end
+
+local function canSend(session)
+  return session.node and session.inflight < math.min(session.receiveMaximum, MAX_INFLIGHT)
+    and session.inflightBytes < MAX_INFLIGHT_BYTES
+end
+
+local function launch(session, entry)
+  session.sent = session.sent + 1
+  entry.order = session.sent
+  local text = cjson.encode(entry)
+  repeat
+    session.packetId = session.packetId % 65535 + 1
+  until call('HSETNX', 'inflight:' .. session.id, session.packetId, text) == 1
+  if transmit(session, entry, session.packetId) then
+    session.inflight, session.inflightBytes = session.inflight + 1, session.inflightBytes + entry.size
+  else
+    call('HDEL', 'inflight:' .. session.id, session.packetId)
+    charge(session, entry, -1)
+  end
+end
+
+local function takeWaiting(session)
+  local text = session.count > session.inflight and call('LPOP', 'queue:' .. session.id)
+  return text and cjson.decode(text)
+end
+
+local function sendWaiting(session)
+  while canSend(session) do
+    local entry = takeWaiting(session)
+    if not entry then return end
+    if isExpired(entry) then
+      charge(session, entry, -1)
+      drop('expired')
+    else
+      launch(session, entry)
+    end
+  end
+end
+
+local function inflightOf(session)
+  local entries = {}
+  for packetId, text in each(call('HGETALL', 'inflight:' .. session.id)) do
+    local entry = cjson.decode(text)
+    entry.packetId = tonumber(packetId)
+    table.insert(entries, entry)
+  end
+  table.sort(entries, function(a, b) return a.order < b.order end)
+  return entries
+end
+
+local function isFull(session, size)
+  return session.count >= limits.maxQueuedMessages or (session.count > 0 and session.bytes + size > limits.maxQueuedBytes)
+end
+
+-- Removes expired messages from the head of a full queue, and with 'evict' any others. Returns whether there is room.
+local function makeRoom(session, size, evict)
+  while isFull(session, size) do
+    local text = call('LINDEX', 'queue:' .. session.id, 0)
+    local entry = text and cjson.decode(text)
+    if not entry or not (evict or isExpired(entry)) then return false end
+    call('LPOP', 'queue:' .. session.id)
+    charge(session, entry, -1)
+    drop(isExpired(entry) and 'expired' or 'queueFull')
+  end
+  return true
+end
+
+local function deliver(session, entry)
+  if entry.qos == 0 then
+    if not session.node then return end
+    if parcelFor(session.node).bytes > MAX_INBOX_BYTES then return drop('queueFull') end
+    return transmit(session, entry, 0)
+  end
+  local isNext = session.count == session.inflight and canSend(session)
+  charge(session, entry, 1)
+  if isNext then launch(session, entry) else call('RPUSH', 'queue:' .. session.id, cjson.encode(entry)) end
+end
+
+local function acknowledge(session, packetId)
+  local text = call('HGET', 'inflight:' .. session.id, packetId)
+  if not text then return end
+  local entry = cjson.decode(text)
+  call('HDEL', 'inflight:' .. session.id, packetId)
+  session.inflight, session.inflightBytes = session.inflight - 1, session.inflightBytes - entry.size
+  charge(session, entry, -1)
+  sendWaiting(session)
+end
+
+local function markReleased(session, packetId)
+  local text = call('HGET', 'inflight:' .. session.id, packetId)
+  local entry = text and cjson.decode(text)
+  if not entry or entry.qos ~= 2 then return false end
+  entry.released = true
+  call('HSET', 'inflight:' .. session.id, packetId, cjson.encode(entry))
+  return true
+end
+`;

@@ -1,0 +1,140 @@
+// The one script that reads and changes the store. The server runs it atomically, so a message is either in the queue of
+// every subscriber or in none, and two proxies never both own a client id.
+// ARGV[1] holds a batch of operations as JSON (protocol.ts), and the other arguments are the bodies of their messages.
+
+import { queues } from './queues.ts';
+import { retained } from './retained.ts';
+import { sessions } from './sessions.ts';
+import { state } from './state.ts';
+import { subscriptions } from './subscriptions.ts';
+
+const operations = /* lua */ `
+local function admits(message, targets)
+  if message.retain and not canRetain(message) then return false end
+  local evict, bytes = limits.whenQueueFull == 'dropOldest', 0
+  for _, target in ipairs(targets) do
+    if target.qos > 0 then
+      if makeRoom(target.session, message.size, evict) then
+        bytes = bytes + message.size
+      elseif evict or target.session.expirySeconds == 0 then
+        target.overflows = true
+      else
+        return false
+      end
+    end
+  end
+  return bytes == 0 or hasRoom(bytes)
+end
+
+local function publish(message, publisher)
+  local held = publisher and message.packetId and 'held:' .. publisher.id
+  if held and call('SISMEMBER', held, message.packetId) == 1 then return 'accepted' end
+  message.size = #ARGV[message.body]
+  local targets = targetsOf(message, publisher)
+  if not admits(message, targets) then return 'quotaExceeded' end
+  local id = newMessage(ARGV[message.body])
+  if held then call('SADD', held, message.packetId) end
+  if message.retain then retain(message, id) end
+  local overflowing = {}
+  for _, entry in ipairs(targets) do
+    local session, overflows = entry.session, entry.overflows
+    entry.session, entry.overflows = nil, nil
+    entry.message, entry.size, entry.expiresAt = id, message.size, message.expiresAt
+    if overflows then
+      drop('queueFull')
+      if limits.whenQueueFull == 'refuse' then table.insert(overflowing, session) end
+    else
+      deliver(session, entry)
+    end
+  end
+  for _, session in ipairs(overflowing) do
+    if sessions[session.id] then terminate(session, 'quotaExceeded') end
+  end
+  return #targets > 0 and 'accepted' or 'noSubscribers'
+end
+
+local function summaryOf(session)
+  local filters = {}
+  for written, text in each(call('HGETALL', 'subscriptions:' .. session.id)) do
+    table.insert(filters, { filter = written, qos = cjson.decode(text).qos })
+  end
+  return {
+    clientId = session.id, username = session.username, address = session.address, connected = session.node ~= nil,
+    subscriptions = filters[1] and filters, queued = session.count, expiresAt = session.expiresAt,
+  }
+end
+
+local run = { open = open, publish = publish }
+
+function run.close(how, session)
+  if not how.publishWill then cancelWill(session) end
+  session.expirySeconds = how.expirySeconds or session.expirySeconds
+  detach(session)
+end
+
+function run.subscribe(wish, session)
+  local outcome = subscribe(session, wish.filter, wish.options)
+  if not outcome then return false end
+  local wanted = wish.retainHandling == 0 or (wish.retainHandling == 1 and outcome == 'new')
+  local hasRetained = wanted and wish.filter == wish.options.filter and candidates(wish.filter, nil, 1)[1]
+  return { sequence = hasRetained and totals.sequence or nil }
+end
+
+function run.unsubscribe(wish, session) return unsubscribe(session, wish.filter) end
+function run.retained(page, session) return sendRetained(session, page) end
+function run.acknowledge(packet, session) acknowledge(session, packet.packetId) end
+function run.received(packet, session) return markReleased(session, packet.packetId) end
+function run.hold(packet, session) return call('SADD', 'held:' .. session.id, packet.packetId) >= 0 end
+function run.release(packet, session) return call('SREM', 'held:' .. session.id, packet.packetId) == 1 end
+
+function run.terminate(wish)
+  local session = sessionOf(wish.clientId)
+  if session then terminate(session, 'administrative') end
+  return session and true
+end
+
+function run.list(query)
+  local total, page = 0, {}
+  for _, id in ipairs(call('ZRANGE', 'sessions', 0, -1)) do
+    if string.find(id, query.contains, 1, true) then
+      total = total + 1
+      if total > query.offset and #page < query.limit and sessionOf(id) then table.insert(page, summaryOf(sessionOf(id))) end
+    end
+  end
+  return { total = total, sessions = page[1] and page }
+end
+
+function run.tick()
+  sweep()
+  return {
+    unfinished = commandsLeft <= 0,
+    outOfMemory = outOfMemory,
+    figures = {
+      sessions = call('ZCARD', 'sessions'), subscriptions = totals.subscriptions,
+      queuedMessages = totals.queuedMessages, queuedBytes = totals.queuedBytes,
+      retainedMessages = call('HLEN', 'retained'), retainedBytes = totals.retainedBytes,
+    },
+  }
+end
+
+function run.retire(wish) call('ZADD', 'nodes', 'XX', 0, wish.node) end
+function run.leave() removeNode(me) end
+
+call('ZADD', 'nodes', now + request.leaseMs, me)
+local results = {}
+for at, operation in ipairs(request.operations) do
+  if at > 1 and commandsLeft <= 0 then break end
+  -- An operation of a connection that has lost its session does nothing.
+  local session = operation.from and sessionOf(operation.from)
+  local isCurrent = not operation.from or (session and session.node == me and session.connection == operation.connection)
+  results[at] = isCurrent and run[operation.kind](operation, session) or false
+end
+if not request.leaving then claimWills() end
+local mine = exchangeParcels()
+saveMessages()
+saveState()
+table.insert(mine, 1, cjson.encode({ results = results, drops = drops }))
+return mine
+`;
+
+export const script = [state, queues, subscriptions, retained, sessions, operations].join('');

@@ -1,0 +1,161 @@
+// The first part of the store's script: keys, counters, message bodies, and events for proxies.
+// docs/mqtt-cluster.md lists the keys. They are a released format: a change that an older script would misread needs a
+// new `FORMAT` and a migration.
+
+const FORMAT = '1';
+
+export const state = /* lua */ `
+local prefix = string.sub(KEYS[1], 1, -#'state' - 1)
+local request = cjson.decode(ARGV[1])
+local me, limits = request.node, request.limits
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+
+-- The server does nothing else during a script, so long jobs stop after this many commands and continue in the next.
+local commandsLeft = 10000
+local function call(command, key, ...)
+  commandsLeft = commandsLeft - 1
+  return redis.call(command, prefix .. key, ...)
+end
+
+local function each(flat)
+  local at = -1
+  return function()
+    at = at + 2
+    return flat[at], flat[at + 1]
+  end
+end
+
+local totals = { sequence = 0, subscriptions = 0, queuedMessages = 0, queuedBytes = 0, otherBytes = 0, retainedBytes = 0 }
+local storedTotals = {}
+for name, value in each(call('HGETALL', 'state')) do
+  if name == 'format' and value ~= '${FORMAT}' then
+    return redis.error_reply('the stored data has format ' .. value .. ', and this proxy reads format ${FORMAT}; upgrade the proxy')
+  end
+  if totals[name] then totals[name], storedTotals[name] = tonumber(value), tonumber(value) end
+end
+if not request.joining and tonumber(call('ZSCORE', 'nodes', me) or 0) == 0 then
+  return redis.error_reply('the lease of this proxy has expired, or the data was deleted')
+end
+
+-- A server at its maxmemory refuses only the first write of a script. A deletion goes first then, so that subscribers
+-- can still empty their queues, and everything that would add data is refused below.
+local probe = redis.pcall('HSETNX', KEYS[1], 'format', '${FORMAT}')
+local outOfMemory = type(probe) == 'table'
+if outOfMemory then
+  if not string.find(probe.err, 'OOM', 1, true) then return probe end
+  call('HDEL', 'state', 'unused')
+end
+
+local function add(name, amount) totals[name] = totals[name] + amount end
+
+local function nextSequence()
+  add('sequence', 1)
+  return totals.sequence
+end
+
+local function hasRoom(bytes)
+  return not outOfMemory and totals.queuedBytes + totals.otherBytes + bytes <= limits.maxSessionBytes
+end
+
+local drops = {}
+local function drop(reason) drops[reason] = (drops[reason] or 0) + 1 end
+
+-- A body is stored once, however many queues refer to it. References are counted here and written by saveMessages.
+local bodies, isNew, referenceChanges = {}, {}, {}
+
+local function newMessage(body)
+  local id = nextSequence()
+  bodies[id], isNew[id] = body, true
+  return id
+end
+
+local function bodyOf(id)
+  bodies[id] = bodies[id] or call('HGET', 'messages', id)
+  return bodies[id]
+end
+
+local function refer(id, change) referenceChanges[id] = (referenceChanges[id] or 0) + change end
+
+local function saveMessages()
+  for id, change in pairs(referenceChanges) do
+    if change ~= 0 then
+      if isNew[id] then call('HSET', 'messages', id, bodies[id]) end
+      if call('HINCRBY', 'references', id, change) <= 0 then
+        call('HDEL', 'messages', id)
+        call('HDEL', 'references', id)
+      end
+    end
+  end
+end
+
+-- Each proxy gets one parcel from a run of the script: a line of JSON, followed by the bodies that its events name.
+local parcels = {}
+local MAX_INBOX_BYTES = 32 * 1024 * 1024
+
+local function parcelFor(node)
+  parcels[node] = parcels[node]
+    or { events = {}, sizes = {}, bodies = {}, places = {}, bytes = tonumber(call('HGET', 'inbox-bytes', node) or 0) }
+  return parcels[node]
+end
+
+local function tell(node, event, messageId)
+  local parcel = parcelFor(node)
+  if messageId and not parcel.places[messageId] then
+    local body = bodyOf(messageId)
+    -- Only eviction or a person removes a body that is still referred to.
+    if not body then return false end
+    parcel.places[messageId] = #parcel.bodies
+    table.insert(parcel.bodies, body)
+    table.insert(parcel.sizes, #body)
+    parcel.bytes = parcel.bytes + #body
+  end
+  event.body = messageId and parcel.places[messageId]
+  table.insert(parcel.events, event)
+  commandsLeft = commandsLeft - 1
+  return true
+end
+
+-- Returns the parcels for the calling proxy, oldest first.
+local function exchangeParcels()
+  local mine = call('LRANGE', 'inbox:' .. me, 0, -1)
+  if #mine > 0 then
+    call('DEL', 'inbox:' .. me)
+    call('HDEL', 'inbox-bytes', me)
+  end
+  for node, parcel in pairs(parcels) do
+    if #parcel.events > 0 then
+      local text = cjson.encode({ events = parcel.events, sizes = parcel.sizes[1] and parcel.sizes })
+        .. '\\n' .. table.concat(parcel.bodies)
+      if node == me then
+        table.insert(mine, text)
+      elseif call('ZSCORE', 'nodes', node) then
+        call('HINCRBY', 'inbox-bytes', node, #text)
+        if call('RPUSH', 'inbox:' .. node, text) == 1 then call('PUBLISH', 'wake:' .. node, '') end
+      end
+    end
+  end
+  return mine
+end
+
+-- Sessions are read once, changed in place, and written by saveState.
+local sessions, storedSessions = {}, {}
+
+local function sessionOf(id)
+  if sessions[id] == nil then
+    storedSessions[id] = call('GET', 'session:' .. id)
+    sessions[id] = storedSessions[id] and cjson.decode(storedSessions[id])
+  end
+  return sessions[id]
+end
+
+local function saveState()
+  for id, session in pairs(sessions) do
+    local text = session and cjson.encode(session)
+    if text and text ~= storedSessions[id] then call('SET', 'session:' .. id, text) end
+  end
+  for name, value in pairs(totals) do
+    if value ~= storedTotals[name] then call('HSET', 'state', name, value) end
+  end
+end
+`;

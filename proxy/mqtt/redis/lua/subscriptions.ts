@@ -1,0 +1,152 @@
+// The script's part that finds the subscribers of a topic. Filters with wildcards form a tree in the hash `tree`. A node
+// is named by a digest of its path, so that its size does not depend on its depth, and counts the subscriptions below it.
+
+export const subscriptions = /* lua */ `
+local function levelsOf(text)
+  local levels = {}
+  for level in string.gmatch(text .. '/', '([^/]*)/') do table.insert(levels, level) end
+  return levels
+end
+
+local function childOf(node, level) return redis.sha1hex(node .. '/' .. level) end
+
+local function countInTree(filter, change)
+  if not string.find(filter, '[+#]') then return end
+  local node = ''
+  for _, level in ipairs(levelsOf(filter)) do
+    node = childOf(node, level)
+    if call('HINCRBY', 'tree', node, change) <= 0 then call('HDEL', 'tree', node) end
+  end
+end
+
+local function filtersMatching(topic)
+  local found, levels = { topic }, levelsOf(topic)
+  local function visit(node, path, at, hasWildcard)
+    -- A wildcard in the first level does not match a topic that begins with $ (4.7.2).
+    local wildcards = at > 1 or string.sub(topic, 1, 1) ~= '$'
+    local named, any = childOf(node, levels[at] or ''), childOf(node, '+')
+    local present = call('HMGET', 'tree', named, any, childOf(node, '#'))
+    if wildcards and present[3] then table.insert(found, path .. '#') end
+    if at > #levels then
+      if hasWildcard then table.insert(found, string.sub(path, 1, -2)) end
+      return
+    end
+    if present[1] then visit(named, path .. levels[at] .. '/', at + 1, hasWildcard) end
+    if wildcards and present[2] then visit(any, path .. '+/', at + 1, true) end
+  end
+  if call('EXISTS', 'tree') == 1 then visit('', '', 1, false) end
+  return found
+end
+
+-- What has been looked up since the last change of a subscription.
+local knownMembers, knownMatches = {}, {}
+
+local function membersOf(key)
+  if not knownMembers[key] then
+    knownMembers[key] = {}
+    for id, text in each(call('HGETALL', key)) do
+      table.insert(knownMembers[key], { id = id, options = cjson.decode(text) })
+    end
+  end
+  return knownMembers[key]
+end
+
+local function matchesOf(topic)
+  if not knownMatches[topic] then
+    knownMatches[topic] = {}
+    for _, filter in ipairs(filtersMatching(topic)) do
+      table.insert(knownMatches[topic], { filter = filter, groups = call('HKEYS', 'groups:' .. filter) })
+    end
+  end
+  return knownMatches[topic]
+end
+
+-- The members of a group take turns. Connected ones come first, and among them those that can take a message at once.
+local function chooseMember(share, size)
+  local members = membersOf('members:' .. share)
+  if #members == 0 then return end
+  local groups = 'groups:' .. members[1].options.filter
+  local turn = tonumber(call('HGET', groups, share) or 0)
+  local best, bestRank
+  for step = 0, #members - 1 do
+    local at = (turn + step) % #members + 1
+    local session = sessionOf(members[at].id)
+    local rank = session and (isFull(session, size) and 1 or canSend(session) and 4 or session.node and 3 or 2)
+    if rank and rank > (bestRank or 0) then best, bestRank = at, rank end
+    if rank == 4 then break end
+  end
+  if not best then return end
+  call('HSET', groups, share, best)
+  return sessionOf(members[best].id), members[best].options
+end
+
+-- A client with overlapping subscriptions gets a message once, at the highest of their QoS levels (3.3.4).
+local function targetsOf(message, publisher)
+  local targets, byClient = {}, {}
+  local function include(target, options)
+    target.qos = math.max(target.qos or 0, math.min(options.qos, message.qos))
+    target.retain = target.retain or (message.retain and options.retainAsPublished) or nil
+    if options.identifier then
+      target.identifiers = target.identifiers or {}
+      table.insert(target.identifiers, options.identifier)
+    end
+  end
+  for _, match in ipairs(matchesOf(message.topic)) do
+    for _, member in ipairs(membersOf('subscribers:' .. match.filter)) do
+      local session = sessionOf(member.id)
+      if session and not (member.options.noLocal and session == publisher) then
+        if not byClient[member.id] then
+          byClient[member.id] = { session = session }
+          table.insert(targets, byClient[member.id])
+        end
+        include(byClient[member.id], member.options)
+      end
+    end
+    for _, share in ipairs(match.groups) do
+      local session, options = chooseMember(share, message.size)
+      if session then
+        table.insert(targets, { session = session, share = share })
+        include(targets[#targets], options)
+      end
+    end
+  end
+  return targets
+end
+
+local function subscriptionBytes(session, written) return 256 + 2 * (#session.id + #written) end
+
+local function countSubscription(session, written, options, sign)
+  session.subscriptions = session.subscriptions + sign
+  add('subscriptions', sign)
+  add('otherBytes', sign * subscriptionBytes(session, written))
+  countInTree(options.filter, sign)
+end
+
+-- 'written' is the filter as the client wrote it, and options.filter is the same without $share/GROUP/.
+local function subscribe(session, written, options)
+  local isFirst = call('HEXISTS', 'subscriptions:' .. session.id, written) == 0
+  if isFirst then
+    if session.subscriptions >= limits.maxSubscriptions or not hasRoom(subscriptionBytes(session, written)) then return end
+    countSubscription(session, written, options, 1)
+  end
+  local text, isShared = cjson.encode(options), written ~= options.filter
+  call('HSET', 'subscriptions:' .. session.id, written, text)
+  call('HSET', (isShared and 'members:' or 'subscribers:') .. written, session.id, text)
+  if isShared then call('HSETNX', 'groups:' .. options.filter, written, 0) end
+  knownMembers, knownMatches = {}, {}
+  return isFirst and 'new' or 'replaced'
+end
+
+local function unsubscribe(session, written)
+  local text = call('HGET', 'subscriptions:' .. session.id, written)
+  if not text then return false end
+  local options = cjson.decode(text)
+  local isShared = written ~= options.filter
+  countSubscription(session, written, options, -1)
+  call('HDEL', 'subscriptions:' .. session.id, written)
+  call('HDEL', (isShared and 'members:' or 'subscribers:') .. written, session.id)
+  if isShared and call('EXISTS', 'members:' .. written) == 0 then call('HDEL', 'groups:' .. options.filter, written) end
+  knownMembers, knownMatches = {}, {}
+  return true
+end
+`;

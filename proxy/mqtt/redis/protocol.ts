@@ -1,0 +1,110 @@
+// What a proxy and the script (lua/script.ts) say to each other, and the stored form of a message.
+// Lua cannot tell an empty list from an empty object, so the script leaves empty lists out.
+
+import type {
+  DropReason,
+  EndReason,
+  Message,
+  MessageProperties,
+  PublishResult,
+  QoS,
+  SessionSummary,
+  StoreFigures,
+} from '../store/store.ts';
+
+/** The result of each operation. Any of them is `false` if it was refused, or if its connection has lost the session. */
+export interface Results {
+  readonly open: { readonly present: boolean; readonly held?: readonly string[] };
+  readonly close: false;
+  readonly publish: PublishResult;
+  /** `sequence` is set if retained messages may match. */
+  readonly subscribe: { readonly sequence?: number };
+  readonly unsubscribe: boolean;
+  readonly retained: { readonly after?: string; readonly done?: boolean; readonly blocked?: boolean };
+  readonly acknowledge: false;
+  readonly received: boolean;
+  readonly hold: boolean;
+  readonly release: boolean;
+  readonly terminate: boolean;
+  readonly list: {
+    readonly total: number;
+    readonly sessions?: readonly (Omit<SessionSummary, 'subscriptions'> & Partial<SessionSummary>)[];
+  };
+  readonly tick: { readonly unfinished: boolean; readonly outOfMemory: boolean; readonly figures: StoreFigures };
+  readonly retire: false;
+  readonly leave: false;
+}
+
+export interface Outcome {
+  /** Shorter than the batch if the script stopped early. */
+  readonly results: readonly unknown[];
+  readonly drops: Partial<Record<DropReason, number>>;
+}
+
+/** `body` is an index into the messages of the parcel. */
+export type StoreEvent =
+  | {
+      readonly kind: 'deliver';
+      readonly connection: number;
+      readonly body: number;
+      readonly packetId: number;
+      readonly qos: QoS;
+      readonly retain?: boolean;
+      readonly dup?: boolean;
+      readonly identifiers?: readonly number[];
+    }
+  | { readonly kind: 'release'; readonly connection: number; readonly packetId: number }
+  | { readonly kind: 'end'; readonly connection: number; readonly reason: EndReason }
+  | {
+      readonly kind: 'will';
+      readonly body: number;
+      readonly clientId: string;
+      readonly username?: string;
+      readonly address?: string;
+      readonly expirySeconds?: number;
+    };
+
+export interface Parcel {
+  readonly events: readonly StoreEvent[];
+  readonly messages: readonly Message[];
+}
+
+type MessageHead = Omit<Message, 'payload' | 'properties'> & {
+  readonly properties?: Omit<MessageProperties, 'correlationData'> & { readonly correlationData?: string };
+};
+
+const NEWLINE = 10;
+
+/** A line of JSON, followed by the payload. */
+export function encodeMessage({ topic, qos, retain, expiresAt, properties, payload }: Message): Buffer {
+  const rest = properties && { ...properties, correlationData: properties.correlationData?.toString('base64') };
+  const head = JSON.stringify({ topic, qos, retain, expiresAt, properties: rest });
+  return Buffer.concat([Buffer.from(`${head}\n`), payload]);
+}
+
+/** What the script needs to route a message. It never looks into a body. */
+export function routingOf({ topic, qos, retain, expiresAt, payload }: Message): object {
+  return { topic: topic.toWellFormed(), qos, retain, expiresAt, empty: payload.length === 0 };
+}
+
+export function decodeParcel(bytes: Buffer): Parcel {
+  let at = bytes.indexOf(NEWLINE) + 1;
+  // The script wrote it, and has checked the version of the format.
+  const { events, sizes = [] } = JSON.parse(bytes.toString('utf8', 0, at)) as {
+    readonly events: readonly StoreEvent[];
+    readonly sizes?: readonly number[];
+  };
+  return { events, messages: sizes.map((size) => decodeMessage(bytes.subarray(at, (at += size)))) };
+}
+
+function decodeMessage(bytes: Buffer): Message {
+  const end = bytes.indexOf(NEWLINE);
+  // `encodeMessage` wrote it.
+  const { properties, ...head } = JSON.parse(bytes.toString('utf8', 0, end)) as MessageHead;
+  // A copy, because a message that waits for a slow client must not keep the whole reply in memory.
+  const payload = Buffer.from(bytes.subarray(end + 1));
+  if (properties === undefined) return { ...head, payload };
+  const { correlationData, ...others } = properties;
+  if (correlationData === undefined) return { ...head, payload, properties: others };
+  return { ...head, payload, properties: { ...others, correlationData: Buffer.from(correlationData, 'base64') } };
+}

@@ -1,0 +1,212 @@
+// The store that several proxies share, in Redis or Valkey. All state is in the server, so a proxy that dies takes nothing
+// with it that was acknowledged. While the server is unavailable, clients are disconnected and refused.
+// Import this file dynamically: it loads the client library.
+
+import type {
+  DropReason,
+  Message,
+  OpenRequest,
+  PublishResult,
+  Receiver,
+  Session,
+  SessionQuery,
+  SessionSummary,
+  Store,
+  StoreFigures,
+  StoreLimits,
+  StoreOptions,
+} from '../store/store.ts';
+import type { Policy, RedisServer } from './client.ts';
+import { Link } from './link.ts';
+import { encodeMessage, type Outcome, type Parcel, type Results, routingOf } from './protocol.ts';
+import { RedisSession, type SessionHome } from './redis-session.ts';
+import type { Log } from '#proxy/process/log.ts';
+
+const FIRST_RETRY_MS = 100;
+const LONGEST_RETRY_MS = 2000;
+/** The longest expiry that MQTT can express. */
+const MAX_EXPIRY_SECONDS = 0xff_ff_ff_ff;
+
+export interface RedisStoreOptions extends StoreOptions {
+  readonly server: RedisServer;
+  /** `namespace/name` of the MQTTProxy. It is part of every key. */
+  readonly object: string;
+  readonly outbound: Policy;
+  readonly log: Log;
+}
+
+/** Returns at once and connects in the background. */
+export function openRedisStore(options: RedisStoreOptions): RedisStore {
+  return new RedisStore(options);
+}
+
+export class RedisStore implements Store {
+  /** Why the server cannot be used. Undefined while it can, and during the first attempt to connect. */
+  failure: string | undefined;
+  readonly #options: RedisStoreOptions;
+  readonly #sessions = new Map<number, RedisSession>();
+  readonly #home: SessionHome;
+  #limits: StoreLimits;
+  #link: Link;
+  /** The last link that held a lease. */
+  #member: string | undefined;
+  #connections = 0;
+  #retryMs = FIRST_RETRY_MS;
+  #retry: NodeJS.Timeout | undefined;
+  #outOfMemory = false;
+  #closed = false;
+  #figures: StoreFigures = {
+    sessions: 0,
+    subscriptions: 0,
+    queuedMessages: 0,
+    queuedBytes: 0,
+    retainedMessages: 0,
+    retainedBytes: 0,
+  };
+
+  constructor(options: RedisStoreOptions) {
+    this.#options = options;
+    this.#limits = finite(options.limits);
+    this.#home = {
+      limits: () => this.#limits,
+      onDrop: options.onDrop,
+      forget: (connection) => void this.#sessions.delete(connection),
+    };
+    this.#link = this.#connect();
+  }
+
+  async open(request: OpenRequest, receiver: Receiver): Promise<Session | 'quotaExceeded'> {
+    const { clientId, username, address, cleanStart, receiveMaximum, will } = request;
+    const link = this.#link;
+    if (link.congested) return 'quotaExceeded';
+    const connection = ++this.#connections;
+    const expirySeconds = Math.min(request.expirySeconds, this.#limits.maxSessionExpirySeconds);
+    const origin = { from: clientId, connection };
+    const session = new RedisSession({ link, home: this.#home, receiver, receiveMaximum, expirySeconds, origin });
+    // The reply may already bring messages for it.
+    this.#sessions.set(connection, session);
+    const wish = { clientId, connection, username, address, cleanStart, receiveMaximum, expirySeconds };
+    const timing = will && { delaySeconds: will.delaySeconds, expirySeconds: will.expirySeconds };
+    let result: Results['open'] | false = false;
+    try {
+      result = await link.run('open', { ...wish, will: timing }, will && encodeMessage(will.message));
+    } finally {
+      if (result === false) this.#sessions.delete(connection);
+    }
+    if (result === false) return 'quotaExceeded';
+    session.opened(result);
+    return session;
+  }
+
+  async publish(message: Message): Promise<PublishResult> {
+    if (this.#link.congested) return 'quotaExceeded';
+    return (await this.#link.run('publish', routingOf(message), encodeMessage(message))) || 'quotaExceeded';
+  }
+
+  async list({ contains = '', offset, limit }: SessionQuery): Promise<{ total: number; sessions: SessionSummary[] }> {
+    const query = { contains: contains.toWellFormed(), offset, limit: Math.min(limit, Number.MAX_SAFE_INTEGER) };
+    const { total, sessions = [] } = (await this.#link.run('list', query)) || { total: 0 };
+    return { total, sessions: sessions.map((session) => ({ ...session, subscriptions: session.subscriptions ?? [] })) };
+  }
+
+  end(clientId: string): Promise<boolean> {
+    return this.#link.run('terminate', { clientId: clientId.toWellFormed() });
+  }
+
+  figures(): StoreFigures {
+    return this.#figures;
+  }
+
+  setLimits(limits: StoreLimits): void {
+    this.#limits = finite(limits);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    clearTimeout(this.#retry);
+    await this.#link.leave();
+  }
+
+  #connect(): Link {
+    const { server, outbound, object, log } = this.#options;
+    const link = new Link({
+      server,
+      policy: outbound,
+      prefix: `easegress:mqtt:{${object}}:`,
+      limits: () => this.#limits,
+      onParcel: (parcel) => this.#dispatch(parcel),
+      onDrops: (drops) => this.#count(drops),
+      onTick: (tick) => this.#ticked(tick),
+      onEviction: (policy) =>
+        log.warn(
+          { ...this.#fields(), policy },
+          'the MQTT store may evict sessions and messages; set its maxmemory-policy to noeviction',
+        ),
+      onFailure: (error) => this.#failed(error),
+    });
+    // The clients of the previous link are gone, and their sessions need not wait for its lease to expire.
+    if (this.#member !== undefined) link.post('retire', { node: this.#member });
+    return link;
+  }
+
+  #dispatch({ events, messages }: Parcel): void {
+    for (const event of events) {
+      if (event.kind === 'end') this.#sessions.get(event.connection)?.end(event.reason);
+      else if (event.kind === 'release') this.#sessions.get(event.connection)?.take(event.packetId);
+      else {
+        const message = messages[event.body];
+        if (message === undefined) throw new Error('an event names a message that is missing');
+        if (event.kind === 'will') {
+          const { clientId, username, address, expirySeconds } = event;
+          const expiresAt = expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000;
+          this.#options.onWill({ ...message, expiresAt }, { clientId, username, address });
+        } else {
+          const { qos, packetId, identifiers, retain = false, dup = false } = event;
+          this.#sessions.get(event.connection)?.take({ message, qos, retain, packetId, dup, identifiers });
+        }
+      }
+    }
+  }
+
+  #count(drops: Outcome['drops']): void {
+    // The keys are those of `drops`.
+    for (const [reason, count] of Object.entries(drops)) this.#options.onDrop(reason as DropReason, count);
+  }
+
+  #ticked({ figures, outOfMemory }: Results['tick']): void {
+    const { log } = this.#options;
+    if (this.#member !== this.#link.node) log.info(this.#fields(), 'connected to the MQTT store');
+    if (outOfMemory && !this.#outOfMemory) {
+      log.error(this.#fields(), 'the MQTT store is out of memory and refuses new messages; raise its maxmemory');
+    }
+    this.#member = this.#link.node;
+    this.#outOfMemory = outOfMemory;
+    this.#figures = figures;
+    this.#retryMs = FIRST_RETRY_MS;
+    this.failure = undefined;
+  }
+
+  #failed(error: Error): void {
+    for (const session of this.#sessions.values()) session.end('unavailable');
+    if (this.#closed) return;
+    if (this.failure !== error.message) {
+      this.#options.log.error(
+        { ...this.#fields(), reason: error.message },
+        'cannot use the MQTT store; clients are refused until it is back',
+      );
+    }
+    this.failure = error.message;
+    this.#retry = setTimeout(() => (this.#link = this.#connect()), this.#retryMs * (0.5 + Math.random() / 2)).unref();
+    this.#retryMs = Math.min(this.#retryMs * 2, LONGEST_RETRY_MS);
+  }
+
+  #fields(): { readonly object: string; readonly endpoint: string } {
+    return { object: `MQTTProxy ${this.#options.object}`, endpoint: this.#options.server.address };
+  }
+}
+
+/** JSON has no Infinity. */
+function finite(limits: StoreLimits): StoreLimits {
+  return { ...limits, maxSessionExpirySeconds: Math.min(limits.maxSessionExpirySeconds, MAX_EXPIRY_SECONDS) };
+}
