@@ -17,6 +17,11 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/jwt': { rooms: [] },
   // Sessions, subscriptions and retained messages of MQTT. It knows no packets.
   'proxy/mqtt/store': { rooms: ['proxy/primitives'] },
+  // The store that several proxies share.
+  'proxy/mqtt/redis': {
+    rooms: ['proxy/mqtt/store', 'proxy/process/log.ts', 'proxy/upstream/outbound.ts'],
+    packages: ['ioredis'],
+  },
   // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
   'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
   // WebAssembly modules that others have written.

@@ -42,7 +42,7 @@ export function openRedisStore(options: RedisStoreOptions): RedisStore {
 
 export class RedisStore implements Store {
   /** Why the server cannot be used. Undefined while it can, and during the first attempt to connect. */
-  failure: string | undefined;
+  fault: string | undefined;
   readonly #options: RedisStoreOptions;
   readonly #sessions = new Map<number, RedisSession>();
   readonly #home: SessionHome;
@@ -184,19 +184,19 @@ export class RedisStore implements Store {
     this.#outOfMemory = outOfMemory;
     this.#figures = figures;
     this.#retryMs = FIRST_RETRY_MS;
-    this.failure = undefined;
+    this.fault = undefined;
   }
 
   #failed(error: Error): void {
     for (const session of this.#sessions.values()) session.end('unavailable');
     if (this.#closed) return;
-    if (this.failure !== error.message) {
+    if (this.fault !== error.message) {
       this.#options.log.error(
         { ...this.#fields(), reason: error.message },
         'cannot use the MQTT store; clients are refused until it is back',
       );
     }
-    this.failure = error.message;
+    this.fault = error.message;
     this.#retry = setTimeout(() => (this.#link = this.#connect()), this.#retryMs * (0.5 + Math.random() / 2)).unref();
     this.#retryMs = Math.min(this.#retryMs * 2, LONGEST_RETRY_MS);
   }
