@@ -1,14 +1,13 @@
 // A map from topic filters to values that finds all filters matching a topic.
 // Filters without wildcards are in a plain map, so most topics cost one look-up and no tree nodes.
 
-interface Node<T> {
-  children: Map<string, Node<T>> | undefined;
-  value: T | undefined;
-}
+import { insert, prune, type Node } from './level-tree.ts';
 
 export class FilterTree<T extends object> {
   readonly #values = new Map<string, T>();
   readonly #root: Node<T> = { children: undefined, value: undefined };
+  /** For estimates of memory. */
+  nodes = 0;
 
   get(filter: string): T | undefined {
     return this.#values.get(filter);
@@ -16,19 +15,11 @@ export class FilterTree<T extends object> {
 
   set(filter: string, value: T): void {
     this.#values.set(filter, value);
-    if (!hasWildcard(filter)) return;
-    let node = this.#root;
-    for (const level of filter.split('/')) {
-      node.children ??= new Map();
-      const child = node.children.get(level) ?? { children: undefined, value: undefined };
-      node.children.set(level, child);
-      node = child;
-    }
-    node.value = value;
+    if (hasWildcard(filter)) this.nodes += insert(this.#root, filter.split('/'), value);
   }
 
   delete(filter: string): void {
-    if (this.#values.delete(filter) && hasWildcard(filter)) prune(this.#root, filter.split('/'), 0);
+    if (this.#values.delete(filter) && hasWildcard(filter)) this.nodes -= prune(this.#root, filter.split('/'), 0);
   }
 
   /** The value of each matching filter, once. */
@@ -40,7 +31,7 @@ export class FilterTree<T extends object> {
   }
 }
 
-export function hasWildcard(filter: string): boolean {
+function hasWildcard(filter: string): boolean {
   return filter.includes('+') || filter.endsWith('#');
 }
 
@@ -62,16 +53,4 @@ function collect<T>(node: Node<T>, topic: string, from: number, found: T[]): voi
   if (named) collect(named, topic, end + 1, found);
   const any = wildcards ? children.get('+') : undefined;
   if (any) collect(any, topic, end + 1, found);
-}
-
-/** Removes the value at the path. Returns whether the node is empty now. */
-function prune<T>(node: Node<T>, levels: readonly string[], at: number): boolean {
-  const level = levels[at];
-  if (level === undefined) node.value = undefined;
-  else {
-    const child = node.children?.get(level);
-    if (child && prune(child, levels, at + 1)) node.children?.delete(level);
-    if (node.children?.size === 0) node.children = undefined;
-  }
-  return !node.value && !node.children;
 }

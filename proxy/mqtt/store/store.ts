@@ -10,13 +10,14 @@ export type Answer<T> = T | Promise<T>;
 
 export type QoS = 0 | 1 | 2;
 
-/** The properties that travel unchanged from publisher to subscriber, named as in `mqtt-packet`. */
+/** The properties that travel unchanged from publisher to subscriber. */
 export interface MessageProperties {
   readonly payloadFormatIndicator?: boolean;
   readonly contentType?: string;
   readonly responseTopic?: string;
   readonly correlationData?: Buffer;
-  readonly userProperties?: Readonly<Record<string, string | string[]>>;
+  /** In the order of the packet. Names may repeat. */
+  readonly userProperties?: readonly (readonly [name: string, value: string])[];
 }
 
 export interface Message {

@@ -1,0 +1,251 @@
+// The store of a single proxy. Everything is in the memory of one thread and ends with it. Every call answers at once.
+// This file has the life of a session: its client id, its will and its expiry. Messages are in routing.ts.
+
+import { Account, bytesOf, copyOf } from './kept.ts';
+import { MemorySession, PACKET_ID_BYTES, type SessionHost, type SessionState } from './memory-session.ts';
+import { Outbox, type OutboxScope } from './outbox.ts';
+import { Routing } from './routing.ts';
+import type {
+  EndReason,
+  Message,
+  OpenRequest,
+  PublishResult,
+  Receiver,
+  SessionQuery,
+  SessionSummary,
+  Store,
+  StoreFigures,
+  StoreLimits,
+  StoreOptions,
+  Will,
+} from './store.ts';
+
+interface Clock {
+  /** Milliseconds since 1970. */
+  readonly now: () => number;
+  /** The returned function cancels the timer. */
+  readonly timer: (ms: number, run: () => void) => () => void;
+}
+
+/** Node runs a longer timer at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+/** Expired messages are never delivered. Their memory is freed at this interval. */
+const SWEEP_MS = 1000;
+
+const wallClock: Clock = {
+  now: () => Date.now(),
+  timer(ms, run) {
+    const timer = setTimeout(run, ms).unref();
+    return () => clearTimeout(timer);
+  },
+};
+
+export class MemoryStore implements Store {
+  readonly #sessions = new Map<string, SessionState>();
+  readonly #onWill: StoreOptions['onWill'];
+  readonly #clock: Clock;
+  readonly #account: Account;
+  readonly #scope: OutboxScope;
+  readonly #routing: Routing;
+  readonly #host: SessionHost;
+  #cancelSweep: (() => void) | undefined;
+
+  constructor({ limits, onWill, onDrop }: StoreOptions, clock: Clock = wallClock) {
+    this.#onWill = onWill;
+    this.#clock = clock;
+    this.#account = new Account(limits);
+    this.#scope = { account: this.#account, now: clock.now, onDrop };
+    this.#routing = new Routing(this.#scope, (state) => this.#discard(state, 'quotaExceeded'));
+    this.#host = {
+      account: this.#account,
+      subscribe: (state, subscription) => this.#routing.subscribe(state, subscription),
+      unsubscribe: (state, filter) => this.#routing.unsubscribe(state, filter),
+      publish: (message, publisher) => this.publish(message, publisher),
+      close: (state, { publishWill, expirySeconds }) => {
+        if (!publishWill) this.#takeWill(state);
+        if (expirySeconds !== undefined) state.expirySeconds = this.#capped(expirySeconds);
+        this.#disconnect(state, undefined);
+      },
+    };
+  }
+
+  open(request: OpenRequest, receiver: Receiver): MemorySession | 'quotaExceeded' {
+    const { clientId, username, address, will, receiveMaximum } = request;
+    const client = { clientId, username, address };
+    const old = this.#sessions.get(clientId);
+    const bytes = clientBytes(client) + willBytes(will);
+    const growth = bytes - (old ? clientBytes(old.client) + willBytes(old.will) : 0);
+    if (!old && this.#sessions.size >= this.#account.limits.maxSessions) return 'quotaExceeded';
+    // A client that returns is how a backlog shrinks, so it may use the reserve.
+    if (growth > 0 && !this.#account.admits(old ? 'live' : 'state', growth)) return 'quotaExceeded';
+
+    if (old && request.cleanStart) this.#discard(old, 'takenOver');
+    else if (old?.connection) this.#disconnect(old, 'takenOver');
+    const present = old !== undefined && !old.ended;
+    const state = present ? old : this.#create(client);
+    state.cancelTimer?.();
+    // A will that is still waiting for its delay is not published (3.1.3.2.2).
+    this.#takeWill(state);
+    this.#account.stateBytes += bytes - (present ? clientBytes(state.client) : 0);
+    state.client = client;
+    state.will = will && { ...will, message: copyOf(will.message) };
+    state.expirySeconds = this.#capped(request.expirySeconds);
+    state.expiresAt = undefined;
+    state.connection = new MemorySession(this.#host, state, { present, receiver, receiveMaximum });
+    return state.connection;
+  }
+
+  publish(message: Message, publisher?: SessionState): PublishResult {
+    if (message.expiresAt !== undefined) this.#cancelSweep ??= this.#clock.timer(SWEEP_MS, () => this.#sweep());
+    return this.#routing.publish(message, publisher);
+  }
+
+  list({ contains = '', offset, limit }: SessionQuery): { total: number; sessions: SessionSummary[] } {
+    const ids = [...this.#sessions.keys()].filter((id) => id.includes(contains)).toSorted();
+    const page = ids.slice(offset, offset + limit).flatMap((id) => this.#sessions.get(id) ?? []);
+    return { total: ids.length, sessions: page.map(summaryOf) };
+  }
+
+  end(clientId: string): boolean {
+    const state = this.#sessions.get(clientId);
+    if (state) this.#discard(state, 'administrative');
+    return state !== undefined;
+  }
+
+  figures(): StoreFigures {
+    const { subscriptions, retained } = this.#routing;
+    return {
+      sessions: this.#sessions.size,
+      subscriptions: subscriptions.count,
+      queuedMessages: this.#account.queuedMessages,
+      queuedBytes: this.#account.queuedBytes,
+      retainedMessages: retained.count,
+      retainedBytes: retained.bytes,
+    };
+  }
+
+  setLimits(limits: StoreLimits): void {
+    this.#account.limits = limits;
+  }
+
+  /** Publishes no wills, because no subscriber is left. The broker closes its connections itself. */
+  [Symbol.asyncDispose](): Promise<void> {
+    this.#cancelSweep?.();
+    for (const state of this.#sessions.values()) {
+      state.cancelTimer?.();
+      state.connection = undefined;
+      state.ended = true;
+      state.outbox.detach();
+    }
+    this.#sessions.clear();
+    return Promise.resolve();
+  }
+
+  #create(client: SessionState['client']): SessionState {
+    const state: SessionState = {
+      outbox: new Outbox(this.#scope),
+      subscriptions: new Map(),
+      client,
+      connection: undefined,
+      unreleased: undefined,
+      will: undefined,
+      expirySeconds: 0,
+      expiresAt: undefined,
+      cancelTimer: undefined,
+      ended: false,
+    };
+    this.#sessions.set(client.clientId, state);
+    return state;
+  }
+
+  /** Without a reason, the connection has ended by itself. */
+  #disconnect(state: SessionState, reason: EndReason | undefined): void {
+    if (state.expirySeconds === 0) return this.#discard(state, reason);
+    detach(state, reason);
+    const now = this.#clock.now();
+    state.expiresAt = now + state.expirySeconds * 1000;
+    this.#routing.suspend(state);
+    this.#await(state, now + (state.will?.delaySeconds ?? 0) * 1000);
+  }
+
+  /** Does what is due for a session without a connection, and sets the timer for the rest. */
+  #await(state: SessionState, willAt: number): void {
+    const now = this.#clock.now();
+    const expiresAt = state.expiresAt ?? Infinity;
+    if (expiresAt <= now) return this.#discard(state, undefined);
+    const next = Math.min(expiresAt, state.will && willAt > now ? willAt : Infinity, now + MAX_TIMER_MS);
+    state.cancelTimer = this.#clock.timer(next - now, () => this.#await(state, willAt));
+    if (willAt <= now) this.#publishWill(state);
+  }
+
+  #discard(state: SessionState, reason: EndReason | undefined): void {
+    if (state.ended) return;
+    state.ended = true;
+    state.cancelTimer?.();
+    this.#sessions.delete(state.client.clientId);
+    this.#account.stateBytes -= clientBytes(state.client) + (state.unreleased?.size ?? 0) * PACKET_ID_BYTES;
+    detach(state, reason);
+    this.#routing.remove(state);
+    // The end of a session cuts the delay of its will short (3.1.3.2.2).
+    this.#publishWill(state);
+  }
+
+  #publishWill(state: SessionState): void {
+    const will = this.#takeWill(state);
+    if (!will) return;
+    const { message, expirySeconds } = will;
+    const expiresAt = expirySeconds === undefined ? undefined : this.#clock.now() + expirySeconds * 1000;
+    this.#onWill({ ...message, expiresAt }, state.client);
+  }
+
+  #takeWill(state: SessionState): Will | undefined {
+    const { will } = state;
+    state.will = undefined;
+    this.#account.stateBytes -= willBytes(will);
+    return will;
+  }
+
+  #capped(expirySeconds: number): number {
+    return Math.min(expirySeconds, this.#account.limits.maxSessionExpirySeconds);
+  }
+
+  #sweep(): void {
+    const now = this.#clock.now();
+    const { retained } = this.#routing;
+    retained.dropExpired(now);
+    let more = retained.nextExpiry < Infinity;
+    for (const { outbox } of this.#sessions.values()) {
+      outbox.dropExpired(now);
+      more ||= outbox.nextExpiry < Infinity;
+    }
+    this.#cancelSweep = more ? this.#clock.timer(SWEEP_MS, () => this.#sweep()) : undefined;
+  }
+}
+
+function detach(state: SessionState, reason: EndReason | undefined): void {
+  const { connection } = state;
+  state.connection = undefined;
+  state.outbox.detach();
+  if (reason) connection?.receiver.end(reason);
+}
+
+/** Only what the client chooses. `maxSessions` bounds the rest. */
+function clientBytes({ clientId, username }: SessionState['client']): number {
+  return clientId.length + (username?.length ?? 0);
+}
+
+function willBytes(will: Will | undefined): number {
+  return will ? bytesOf(will.message) : 0;
+}
+
+function summaryOf({ client, connection, subscriptions, outbox, expiresAt }: SessionState): SessionSummary {
+  return {
+    clientId: client.clientId,
+    username: client.username,
+    address: client.address,
+    connected: connection !== undefined,
+    subscriptions: Array.from(subscriptions, ([filter, { qos }]) => ({ filter, qos })),
+    queued: outbox.length,
+    expiresAt: expiresAt === Infinity ? undefined : expiresAt,
+  };
+}
