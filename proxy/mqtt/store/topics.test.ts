@@ -1,0 +1,91 @@
+import { describe, expect, it } from 'vitest';
+import { fc } from '#test/support/property.ts';
+import { FilterTree } from './filter-tree.ts';
+import { keep } from './kept.ts';
+import { RetainedMessages } from './retained.ts';
+import { isTopicFilter, isTopicName, matchesFilter, MAX_TOPIC_LEVELS } from './topics.ts';
+
+describe('topics and filters', () => {
+  const deepest = '/'.repeat(MAX_TOPIC_LEVELS - 1);
+
+  it('accepts only topics without wildcards', () => {
+    expect(['a', '/', 'a//b', ' ', '$SYS/x', deepest].filter((topic) => !isTopicName(topic))).toEqual([]);
+    expect(['', 'a/+', '#', 'a#', 'a\0', `${deepest}/`].filter(isTopicName)).toEqual([]);
+  });
+
+  it('accepts wildcards only as whole levels, and shared filters only with a group', () => {
+    const valid = ['#', '+', '+/+', '/#', 'a/+/b/#', '$share/g/#', '$share/g//', '$share', deepest];
+    const invalid = ['', 'a#', 'a/#/b', 'a+', '#/', 'a\0', '$share/g', '$share/g/', '$share//a', '$share/+/a'];
+    expect(valid.filter((filter) => !isTopicFilter(filter))).toEqual([]);
+    expect([...invalid, `${deepest}/`].filter(isTopicFilter)).toEqual([]);
+  });
+
+  it.each([
+    ['sport/#', 'sport', true],
+    ['sport/+', 'sport', false],
+    ['sport/+', 'sport/', true],
+    ['sport/+', 'sport/a/b', false],
+    ['+/+', '/finance', true],
+    ['+', '/finance', false],
+    ['#', '$SYS/a', false],
+    ['+/a', '$SYS/a', false],
+    ['$SYS/#', '$SYS/a', true],
+    ['Sport', 'sport', false],
+  ])('compares the filter %s with %s', (filter, topic, matches) => {
+    expect(matchesFilter(filter, topic)).toBe(matches);
+  });
+});
+
+describe('matching, compared with a regular expression', () => {
+  const names = ['a', 'b', '', '$a', '__proto__'];
+  const path = (levels: string[]) => fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 4 });
+  const topics = path(names)
+    .map((levels) => levels.join('/'))
+    .filter(isTopicName);
+  const filters = path([...names, '+', '+', '#'])
+    .map((levels) => levels.join('/'))
+    .filter(isTopicFilter);
+  /** Each step adds or deletes a text. */
+  const history = (texts: fc.Arbitrary<string>) => fc.array(fc.tuple(texts, fc.boolean()), { size: 'medium' });
+
+  function oracle(filter: string, topic: string): boolean {
+    const body = filter.replaceAll('$', '\\$').replaceAll('+', '[^/]*').replace('/#', '(/.*)?').replace('#', '.*');
+    return new RegExp(`^${/^[#+]/.test(filter) ? '(?!\\$)' : ''}${body}$`).test(topic);
+  }
+
+  it('finds the filters of a topic, and frees every node', () => {
+    const property = fc.property(history(filters), topics, (steps, topic) => {
+      const tree = new FilterTree<{ filter: string }>();
+      const present = new Set<string>();
+      for (const [filter, add] of steps) {
+        expect(matchesFilter(filter, topic)).toBe(oracle(filter, topic));
+        if (add) tree.set(filter, { filter });
+        else tree.delete(filter);
+        present[add ? 'add' : 'delete'](filter);
+      }
+      const found = tree.match(topic).map(({ filter }) => filter);
+      expect(found.toSorted()).toEqual([...present].filter((filter) => oracle(filter, topic)).toSorted());
+      for (const filter of present) tree.delete(filter);
+      expect(tree.nodes).toBe(0);
+    });
+    fc.assert(property, { numRuns: 200 });
+  });
+
+  it('finds the retained messages of a filter, and frees every byte', () => {
+    const property = fc.property(history(topics), filters, (steps, filter) => {
+      const retained = new RetainedMessages();
+      const set = (topic: string, size: number) =>
+        retained.set(keep({ topic, payload: Buffer.alloc(size), qos: 0, retain: true }, 0));
+      const present = new Set<string>();
+      for (const [topic, add] of steps) {
+        set(topic, add ? 1 : 0);
+        present[add ? 'add' : 'delete'](topic);
+      }
+      const found = [...Iterator.from(retained.search(filter))].flatMap((kept) => kept?.message.topic ?? []);
+      expect(found.toSorted()).toEqual([...present].filter((topic) => oracle(filter, topic)).toSorted());
+      for (const topic of present) set(topic, 0);
+      expect([retained.count, retained.bytes]).toEqual([0, 0]);
+    });
+    fc.assert(property, { numRuns: 200 });
+  });
+});
