@@ -26,7 +26,8 @@ export function createClient(server: RedisServer, policy: Policy): Redis {
     }
 
     connect(): Promise<Socket> {
-      return Promise.try(() => (this.stream = dial(server, policy)));
+      // A forbidden address rejects the promise.
+      return new Promise((resolve) => resolve((this.stream = dial(server, policy))));
     }
   }
   return new Redis({
