@@ -24,6 +24,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   },
   // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
   'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
+  'proxy/mqtt/packet-pipelines.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
+  'proxy/mqtt/packet-request.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
   // WebAssembly modules that others have written.
   'proxy/wasm': { rooms: [] },
   // Keys and values that all threads and proxies share for a filter.
@@ -95,8 +97,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     rooms: ['proxy/filters/validator', 'proxy/pipeline', 'proxy/primitives'],
     packages: ['ldapts'],
   },
-  'proxy/filters/kafka/producer.ts': {
-    rooms: ['proxy/filters/kafka', 'proxy/pipeline'],
+  'proxy/filters/kafka-producer.ts': {
+    rooms: ['proxy/filters/kafka-batches.ts', 'proxy/filters/kafka-security.ts', 'proxy/pipeline'],
     packages: ['@platformatic/kafka'],
   },
   'proxy/filters/oidc-adaptor/provider.ts': {

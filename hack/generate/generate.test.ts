@@ -21,7 +21,7 @@ const planned = [...filterSchemas.values()].filter((schema) => schema.status ===
 
 async function samples(): Promise<RawObject[]> {
   const objects: RawObject[] = [];
-  for (const folder of ['config/samples', 'config/cluster-samples']) {
+  for (const folder of ['config/samples', 'config/cluster-samples', 'config/mqtt-sample']) {
     await using source = fileSource(path.join(root, folder));
     await source.start((events) => {
       for (const event of events) if (event.type === 'upsert') objects.push(event.object);

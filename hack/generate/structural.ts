@@ -12,7 +12,10 @@ import { filterEntrySchema } from '#operator/resources/pipeline.ts';
 
 export type Structural = { [key: string]: unknown };
 
-/** The CRD of Filter has `pools[].servers`, but not `pools[].servers[].url`. See `maxFields` in crd.ts. */
+/**
+ * The CRD of Filter has `pools[].servers`, but not `pools[].servers[].url`. Kinds for MQTT packets get one level.
+ * See `maxFields` in crd.ts.
+ */
 const filterLevels = 2;
 
 const keep = 'x-kubernetes-preserve-unknown-fields';
@@ -152,14 +155,14 @@ function choice(node: Structural, options: readonly Structural[], path: string):
 
 function filterFields(path: string): Record<string, Structural> {
   const active = [...filterSchemas.values()].filter((schema) => schema.status !== 'planned');
+  const protecting = active.flatMap(({ spec }) => [...walkFields(spec)]).filter(({ meta }) => meta.protects);
+  const names = new Set(protecting.map((field) => field.path.slice(field.path.lastIndexOf('.') + 1)));
   const merged = active
     .map((schema) => {
       const { required: _required, ...all } = structuralSchema(schema.spec, `${path}<${schema.kind}>`);
-      return withoutRules(all);
+      return shallow(withoutRules(all), schema.forPackets === true ? 1 : filterLevels, names);
     })
     .reduce((a, b) => merge(a, b));
-  const protecting = active.flatMap(({ spec }) => [...walkFields(spec)]).filter(({ meta }) => meta.protects);
-  const names = new Set(protecting.map((field) => field.path.slice(field.path.lastIndexOf('.') + 1)));
   return shallow(merged, filterLevels, names)['properties'] as Record<string, Structural>;
 }
 

@@ -66,6 +66,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly inactive: readonly InactiveField[];
   /** It may authenticate clients or tell the server who they are. Caches treat all requests of its routes as personal. */
   readonly identifies?: true;
+  /** It only works on MQTT packets. */
+  readonly forPackets?: true;
   /** Finds the pools of a valid spec; compile turns each into an upstream unit and empties its place. */
   readonly pools?: (spec: z.infer<S>) => PoolUse[];
   /** The spec names a FunctionSpec. Compile replaces it with a spec of this schema, which is what proxies get. */

@@ -4,6 +4,7 @@ import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { bandwidthLimiter } from './bandwidth-limiter/filter.ts';
 import { bodyReplacer } from './body-replacer/filter.ts';
 import { certExtractor } from './cert-extractor/filter.ts';
+import { connectControl } from './connect-control/filter.ts';
 import { corsAdaptor } from './cors-adaptor/filter.ts';
 import { custom } from './custom/filter.ts';
 import { dataBuilder } from './data-builder/filter.ts';
@@ -14,10 +15,12 @@ import { functionFilter } from './function/filter.ts';
 import { grpcProxy } from './grpc-proxy/filter.ts';
 import { headerLookup } from './header-lookup/filter.ts';
 import { headerToJson } from './header-to-json/filter.ts';
+import { kafkaMqtt } from './kafka-mqtt/filter.ts';
 import { kafka } from './kafka/filter.ts';
 import { meshAdaptor } from './mesh-adaptor/filter.ts';
 import { mirror } from './mirror/filter.ts';
 import { mock } from './mock/filter.ts';
+import { mqttClientAuth } from './mqtt-client-auth/filter.ts';
 import { oidcAdaptor } from './oidc-adaptor/filter.ts';
 import { opaFilter } from './opa-filter/filter.ts';
 import { proxy } from './proxy/filter.ts';
@@ -32,6 +35,7 @@ import { responseBuilder } from './response-builder/filter.ts';
 import { resultBuilder } from './result-builder/filter.ts';
 import { rewriter } from './rewriter/filter.ts';
 import { simpleHttpProxy } from './simple-http-proxy/filter.ts';
+import { topicMapper } from './topic-mapper/filter.ts';
 import { validator } from './validator/filter.ts';
 import { wasmHost } from './wasm-host/filter.ts';
 import { webSocketProxy } from './web-socket-proxy/filter.ts';
@@ -39,6 +43,7 @@ import { webSocketProxy } from './web-socket-proxy/filter.ts';
 const definitions: readonly FilterDefinition[] = [
   bandwidthLimiter,
   certExtractor,
+  connectControl,
   corsAdaptor,
   custom,
   dataBuilder,
@@ -50,9 +55,11 @@ const definitions: readonly FilterDefinition[] = [
   headerLookup,
   headerToJson,
   kafka,
+  kafkaMqtt,
   meshAdaptor,
   mirror,
   mock,
+  mqttClientAuth,
   oidcAdaptor,
   opaFilter,
   proxy,
@@ -68,6 +75,7 @@ const definitions: readonly FilterDefinition[] = [
   rewriter,
   bodyReplacer,
   simpleHttpProxy,
+  topicMapper,
   validator,
   wasmHost,
   webSocketProxy,

@@ -4,7 +4,8 @@ import { z } from 'zod';
 import { list, requiredText, text } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
 import { headerName } from './header-schema.ts';
-import { mtlsSchema } from './mtls-schema.ts';
+import { isTopic } from './kafka-topic.ts';
+import { checkMtls, mtlsSchema } from './mtls-schema.ts';
 
 const broker = requiredText('Address of a broker, as `host:port`. `:port` means localhost.', 260)
   .refine((address) => /^(?:\[[\da-f:.]+\]|[^\s:/[\]]*):\d{1,5}$/i.test(address), {
@@ -28,6 +29,30 @@ export const kafkaSasl = z
     password: sourced(requiredText('Password or API secret.', 4096).meta({ secret: true })),
   })
   .meta({ description: 'Authenticates to the brokers.' });
+
+export const kafkaPartitioner = z
+  .enum(['java'])
+  .meta({ description: 'With `java`, a key selects the same partition as in the Java client of Kafka.' });
+
+/** The fields that say how to reach the brokers. */
+export interface KafkaSpec {
+  readonly backend: readonly string[];
+  readonly partitioner?: 'java' | undefined;
+  readonly tls?: z.infer<typeof kafkaTls> | undefined;
+  readonly sasl?: z.infer<typeof kafkaSasl> | undefined;
+}
+
+export function checkKafka(tls: KafkaSpec['tls'], fixedTopic = ''): [path: string, message: string][] {
+  const [incomplete] = checkMtls(tls);
+  if (incomplete !== undefined) return [['tls', incomplete[1]]];
+  if (fixedTopic === '' || isTopic(fixedTopic)) return [];
+  return [
+    [
+      'topic.default',
+      `${JSON.stringify(fixedTopic.slice(0, 80))} is not a valid topic; use up to 249 letters, digits, dots, underscores and hyphens`,
+    ],
+  ];
+}
 
 /** `what` is `topic` or `key`. */
 export function kafkaChoice(what: string) {

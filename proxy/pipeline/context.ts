@@ -14,6 +14,7 @@ import type { Arrival } from './arrival.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type { AbortListener, PipelineRequest, PipelineResponse, RequestContext, UpstreamNote } from './filter.ts';
 import { misuse } from './misuse.ts';
+import type { Packet } from './packet.ts';
 import { shareBody } from './shared-body.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
 import { readTraceContext, type TraceContext } from './trace-context.ts';
@@ -59,6 +60,8 @@ export class Context implements RequestContext {
   arrival: Arrival | null = null;
   /** Set by the request path. */
   trace: RequestTrace | null = null;
+  /** Set by the MQTT broker's hooks. */
+  packet: Packet | null = null;
   namespace: string = defaultNamespace;
   aborted: ProxyError | null = null;
   /** Why the response did not come from the upstream; the last fail() wins. */
@@ -238,6 +241,7 @@ export class Context implements RequestContext {
     branch.requestId = this.requestId;
     branch.arrival = this.arrival;
     branch.trace = this.trace;
+    branch.packet = this.packet;
     branch.dataFields = this.data;
     branch.doneHooks = this.doneHooks ??= [];
     const { requests, responses } = this;

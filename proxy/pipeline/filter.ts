@@ -17,6 +17,7 @@ import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/ups
 import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
 import type { DataThread } from './data-thread.ts';
+import type { Packet } from './packet.ts';
 import type { TraceContext } from './trace-context.ts';
 import type { AttemptSpan, RequestTrace } from './request-trace.ts';
 
@@ -84,6 +85,8 @@ export interface RequestContext {
   /** Whether the request gets a line in the access log. */
   isLogged: boolean;
   readonly peer: Peer;
+  /** The MQTT packet that the request stands for; null for HTTP. */
+  readonly packet: Packet | null;
   /** Null unless a filter on the route `caches`. */
   readonly arrival: Arrival | null;
   /** The client's address after trusted forwarding headers. */

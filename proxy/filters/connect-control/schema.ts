@@ -1,17 +1,31 @@
-// Fields of ConnectControl (planned).
+// Fields of ConnectControl, which bans MQTT clients and topics.
 
 import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { list, regexpField, text } from '#proxy/primitives/fields.ts';
-import { plannedFilter } from '../planned-filter.ts';
 
-export const connectControlSchema = plannedFilter({
+export const connectControlSchema = defineFilterSchema({
   kind: 'ConnectControl',
-  description: 'Disconnects MQTT clients by name or topic.',
-  results: ['bannedClientOrTopicError'],
+  description: 'Disconnects MQTT clients that are banned, or that publish to a banned topic.',
   spec: z.strictObject({
-    bannedClients: list(text('Client.'), 10_000, 'Clients.').meta({ protects: true }).default([]),
-    bannedClientRe: regexpField('Clients by expression.').meta({ protects: true }).optional(),
-    bannedTopics: list(text('Topic.'), 10_000, 'Topics.').meta({ protects: true }).default([]),
-    bannedTopicRe: regexpField('Topics by expression.').meta({ protects: true }).optional(),
+    bannedClients: list(text('Client ID.'), 10_000, 'Banned client IDs.').meta({ protects: true }).default([]),
+    bannedClientRe: regexpField('Bans client IDs that contain a match.').meta({ protects: true }).optional(),
+    bannedTopics: list(text('Topic.'), 10_000, 'Banned topics, without wildcards.')
+      .meta({ protects: true })
+      .default([]),
+    bannedTopicRe: regexpField('Bans topics that contain a match.').meta({ protects: true }).optional(),
   }),
+  results: ['bannedClientOrTopicError'],
+  status: 'beta',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+  forPackets: true,
+  events: ['banned'],
+  check: ({ bannedTopics }) =>
+    bannedTopics.flatMap((topic, index): [string, string][] => {
+      if (!/[+#]/.test(topic)) return [];
+      const found = JSON.stringify(topic.slice(0, 80));
+      return [[`bannedTopics[${index}]`, `${found} has a wildcard and would ban nothing; use \`bannedTopicRe\``]];
+    }),
 });

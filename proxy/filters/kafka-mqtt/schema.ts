@@ -1,24 +1,44 @@
-// Fields of KafkaMQTT (planned).
+// Fields of KafkaMQTT, which sends MQTT messages to Kafka.
 
 import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { text } from '#proxy/primitives/fields.ts';
-import { kafkaBackend, kafkaChoice } from '../kafka-schema.ts';
-import { plannedFilter } from '../planned-filter.ts';
+import { checkKafka, kafkaBackend, kafkaChoice, kafkaPartitioner, kafkaSasl, kafkaTls } from '../kafka-schema.ts';
 
-export const kafkaMqttSchema = plannedFilter({
+export const kafkaMqttSchema = defineFilterSchema({
   kind: 'KafkaMQTT',
   description: 'Sends MQTT messages to Kafka.',
-  results: ['getDataFailed'],
   spec: z.strictObject({
     backend: kafkaBackend,
     topic: kafkaChoice('topic').optional(),
+    key: kafkaChoice('key').optional(),
+    partitioner: kafkaPartitioner.optional(),
     mqtt: z
       .strictObject({
-        topicKey: text('Data that holds the topic.').optional(),
-        headerKey: text('Data that holds the headers.').optional(),
-        payloadKey: text('Data that holds the payload.').optional(),
+        topicKey: text('Key of the topic, which takes precedence over `topic`.').optional(),
+        headerKey: text('Key of a map with more headers for the record.').optional(),
+        payloadKey: text('Key of a value that is sent instead of the payload.').optional(),
       })
-      .meta({ description: 'Where TopicMapper has put what is sent.' })
+      .meta({ description: 'Keys in the data of the request, as set by TopicMapper or DataBuilder.' })
       .optional(),
+    tls: kafkaTls.optional(),
+    sasl: kafkaSasl.optional(),
   }),
+  results: ['getDataFailed', 'sendErr'],
+  status: 'beta',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+  forPackets: true,
+  events: ['sent', 'lost', 'full', 'invalid'],
+  check: ({ tls, topic }) => checkKafka(tls, topic?.default),
+  unlikeEasegress({ topic, mqtt }) {
+    if (!topic?.default || topic.dynamic !== undefined || mqtt?.topicKey) return [];
+    return [
+      [
+        'topic.default',
+        'all messages go to this topic, whereas Easegress uses their MQTT topic; remove `topic` to keep that',
+      ],
+    ];
+  },
 });

@@ -1,24 +1,33 @@
-// Fields of MQTTClientAuth (planned).
+// Fields of MQTTClientAuth, which checks the passwords of MQTT clients.
 
 import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { list, requiredText, text } from '#proxy/primitives/fields.ts';
-import { plannedFilter } from '../planned-filter.ts';
 
-export const mqttClientAuthSchema = plannedFilter({
+const user = z.strictObject({
+  username: requiredText('User name.'),
+  saltedSha256Pass: requiredText('SHA-256 of the password followed by the salt, in hex.')
+    .refine((hash) => /^[\da-f]{64}$/i.test(hash), {
+      error: 'a SHA-256 hash of 64 hex digits, as from `printf %s PASSWORDSALT | sha256sum`',
+    })
+    .meta({ secret: true }),
+});
+
+export const mqttClientAuthSchema = defineFilterSchema({
   kind: 'MQTTClientAuth',
   description: 'Refuses MQTT clients without a known password.',
-  results: ['AuthFail'],
   spec: z.strictObject({
-    salt: text('Salt.').meta({ secret: true }).default(''),
-    auth: list(
-      z.strictObject({
-        username: requiredText('User.'),
-        saltedSha256Pass: requiredText('Hash of password and salt, in hex.').meta({ secret: true }),
-      }),
-      100_000,
-      'Users.',
-    )
+    salt: text('Text that is appended to each password before it is hashed.').meta({ secret: true }).default(''),
+    auth: list(user, 100_000, 'Users. A user with several entries may use any of these passwords.')
       .min(1)
       .meta({ protects: true }),
   }),
+  results: ['AuthFail'],
+  status: 'beta',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+  forPackets: true,
+  identifies: true,
+  events: ['admitted', 'refused'],
 });

@@ -78,6 +78,32 @@ spec:
                   type: string
                   maxLength: 1024
                   description: Depends on the filter kind.
+                bannedClients:
+                  maxItems: 10000
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                    description: Client ID.
+                  description: Banned client IDs.
+                  x-kubernetes-list-type: atomic
+                bannedClientRe:
+                  type: string
+                  maxLength: 4096
+                  description: Bans client IDs that contain a match.
+                bannedTopics:
+                  maxItems: 10000
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 1024
+                    description: Topic.
+                  description: Banned topics, without wildcards.
+                  x-kubernetes-list-type: atomic
+                bannedTopicRe:
+                  type: string
+                  maxLength: 4096
+                  description: Bans topics that contain a match.
                 allowedOrigins:
                   maxItems: 256
                   type: array
@@ -701,20 +727,15 @@ spec:
                   type: string
                   description: With `java`, a key selects the same partition as in the Java client of Kafka.
                   maxLength: 1024
-                sync:
-                  type: boolean
-                  description: 'Responds when a broker has the message: 200, or 500 if that fails.'
+                mqtt:
+                  type: object
+                  description: Keys in the data of the request, as set by TopicMapper or DataBuilder.
+                  x-kubernetes-preserve-unknown-fields: true
                 tls:
                   type: object
                   description: Connects to the brokers with TLS. `{}` verifies their certificates with the system's CAs.
                   x-kubernetes-preserve-unknown-fields: true
                   properties:
-                    certBase64:
-                      description: Client certificate as base64-encoded PEM.
-                      x-kubernetes-preserve-unknown-fields: true
-                    keyBase64:
-                      description: Private key of the client certificate as base64-encoded PEM.
-                      x-kubernetes-preserve-unknown-fields: true
                     rootCertBase64:
                       description: 'CAs for server certificates as base64-encoded PEM. Default: the system''s CAs.'
                       x-kubernetes-preserve-unknown-fields: true
@@ -722,6 +743,12 @@ spec:
                       type: string
                       maxLength: 253
                       description: 'Name to request (SNI) and to expect in server certificates. Default: the name or address of each server.'
+                    certBase64:
+                      description: Client certificate as base64-encoded PEM.
+                      x-kubernetes-preserve-unknown-fields: true
+                    keyBase64:
+                      description: Private key of the client certificate as base64-encoded PEM.
+                      x-kubernetes-preserve-unknown-fields: true
                     insecureSkipVerify:
                       type: boolean
                       description: Disables the verification of server certificates.
@@ -740,6 +767,9 @@ spec:
                     password:
                       description: Password or API secret.
                       x-kubernetes-preserve-unknown-fields: true
+                sync:
+                  type: boolean
+                  description: 'Responds when a broker has the message: 200, or 500 if that fails.'
                 serviceCanaries:
                   maxItems: 256
                   type: array
@@ -834,6 +864,18 @@ spec:
                         maxLength: 64
                         description: Delay before the response.
                   description: Rules, tried in order; the first match answers.
+                  x-kubernetes-list-type: atomic
+                salt:
+                  type: string
+                  maxLength: 1024
+                  description: Text that is appended to each password before it is hashed.
+                auth:
+                  maxItems: 100000
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  description: Users. A user with several entries may use any of these passwords.
                   x-kubernetes-list-type: atomic
                 cookieName:
                   type: string
@@ -1180,7 +1222,15 @@ spec:
                         type: object
                         description: Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.
                         x-kubernetes-preserve-unknown-fields: true
-                  description: Rate limits by name.
+                      headers:
+                        type: object
+                        description: Names of headers, by the level that is their value.
+                        maxProperties: 64
+                        additionalProperties:
+                          type: string
+                          maxLength: 1024
+                          description: Name of the header.
+                  description: Depends on the filter kind.
                   x-kubernetes-list-type: atomic
                 defaultPolicyRef:
                   type: string
@@ -1515,6 +1565,27 @@ spec:
                   type: string
                   maxLength: 1024
                   description: Name of a `Retry` policy of the pipeline. It does not apply to CONNECT.
+                matchIndex:
+                  type: integer
+                  description: Level that selects the policy, counted from 0.
+                  format: int32
+                route:
+                  maxItems: 256
+                  type: array
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  description: Selects a policy; the first match wins.
+                  x-kubernetes-list-type: atomic
+                setKV:
+                  type: object
+                  description: Keys in the data of the request, where later filters find the outcome.
+                  x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    headers:
+                      type: string
+                      maxLength: 1024
+                      description: Key for the headers.
                 jwt:
                   type: object
                   description: Requires a valid JSON Web Token.

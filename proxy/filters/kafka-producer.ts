@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Connection, MessageToProduce, Producer } from '@platformatic/kafka';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import type { Message } from './batches.ts';
-import type { Security } from './security.ts';
+import type { Message } from './kafka-batches.ts';
+import type { Security } from './kafka-security.ts';
 
 const longestSendMs = 10_000;
 const patienceMs = 3000;
@@ -18,12 +18,14 @@ export interface Sender extends Disposable {
 
 export interface SenderOptions extends Security {
   readonly partitioner?: 'java' | undefined;
+  /** A message counts as sent when all in-sync replicas have it, not only the leader. */
+  readonly isDurable?: boolean;
 }
 
 export async function openSender(
   brokers: readonly string[],
   scope: FilterScope,
-  { tls, sasl, partitioner }: SenderOptions = {},
+  { tls, sasl, partitioner, isDurable = false }: SenderOptions = {},
 ): Promise<Sender> {
   const { outbound } = scope;
   const targetOf = async (host: string, port: number): Promise<string> => {
@@ -47,6 +49,7 @@ export async function openSender(
       metadataMaxAge: metadataMs,
       // Brokers decide whether they allow it.
       autocreateTopics: true,
+      acks: isDurable ? library.ProduceAcks.ALL : library.ProduceAcks.LEADER,
       ...(tls === undefined ? {} : { tls: { ...tls, lookup: outbound.lookup } }),
       ...(sasl === undefined ? {} : { sasl }),
     });
@@ -55,9 +58,13 @@ export async function openSender(
     );
     return producer;
   };
-  const recordOf = (topic: string, { key, value }: Message): MessageToProduce<Buffer, Buffer, Buffer, Buffer> => {
-    if (key === undefined) return { topic, value };
-    const record = { topic, key, value };
+  const recordOf = (
+    topic: string,
+    { key, value, headers }: Message,
+  ): MessageToProduce<Buffer, Buffer, Buffer, Buffer> => {
+    const keyless = headers === undefined ? { topic, value } : { topic, value, headers: bytesOf(headers) };
+    if (key === undefined) return keyless;
+    const record = { ...keyless, key };
     // Not as the producer's partitioner, which would send all messages without a key to partition 0.
     return partitioner === 'java' ? { ...record, partition: library.compatibilityPartitioner(record, key) } : record;
   };
@@ -85,6 +92,10 @@ export async function openSender(
     },
     [Symbol.dispose]: () => close(producer),
   };
+}
+
+function bytesOf(headers: ReadonlyMap<string, string>): Map<Buffer, Buffer> {
+  return new Map(Array.from(headers, ([name, text]) => [Buffer.from(name), Buffer.from(text)]));
 }
 
 /**

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/fake-clock.ts';
-import { Batches, type Message, mostHeld } from './batches.ts';
+import { Batches, type Message, mostHeld } from './kafka-batches.ts';
 
 interface Sent {
   readonly topic: string;

@@ -2,7 +2,7 @@
 
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import type { KafkaSpec } from './schema.ts';
+import type { KafkaSpec } from './kafka-schema.ts';
 
 type Mechanism = NonNullable<KafkaSpec['sasl']>['mechanism'];
 

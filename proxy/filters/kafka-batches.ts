@@ -7,6 +7,7 @@
 export interface Message {
   readonly key?: Buffer;
   readonly value: Buffer;
+  readonly headers?: ReadonlyMap<string, string>;
 }
 
 export interface BatchKit {
@@ -14,10 +15,12 @@ export interface BatchKit {
   readonly send: (topic: string, messages: readonly Message[]) => Promise<void>;
   readonly timer: (ms: number, fn: () => void) => () => void;
   readonly now: () => number;
+  /** Sends one batch of a topic at a time, so that no batch overtakes another. */
+  readonly isOrdered?: boolean;
 }
 
 /** Null = a broker has the message. */
-type Done = (error: Error | null) => void;
+export type Done = (error: Error | null) => void;
 
 interface Waiting extends Message {
   readonly size: number;
@@ -36,7 +39,6 @@ interface Topic {
 const gatherMs = 5;
 /** Bytes. Brokers take 1 MiB a partition by default; a message that is larger goes alone. */
 const largestBatch = 768 * 1024;
-const mostSending = 4;
 /** Bytes that wait or are on their way. */
 export const mostHeld = 16 * 1024 * 1024;
 /** What a message takes beside its text. */
@@ -45,17 +47,20 @@ const longestWaitMs = 10_000;
 
 export class Batches implements Disposable {
   private readonly kit: BatchKit;
+  private readonly mostSending: number;
   private readonly topics = new Map<string, Topic>();
   private held = 0;
   private empty: PromiseWithResolvers<void> | null = null;
 
   constructor(kit: BatchKit) {
     this.kit = kit;
+    this.mostSending = kit.isOrdered === true ? 1 : 4;
   }
 
   /** False when there is no room. */
   add(name: string, message: Message, done: Done): boolean {
-    const size = message.value.length + (message.key?.length ?? 0) + messageSize;
+    let size = message.value.length + (message.key?.length ?? 0) + messageSize;
+    for (const [header, text] of message.headers ?? []) size += Buffer.byteLength(header) + Buffer.byteLength(text);
     if (this.held + size > mostHeld) return false;
     this.held += size;
     let topic = this.topics.get(name);
@@ -81,14 +86,14 @@ export class Batches implements Disposable {
   }
 
   private flushSoon(topic: Topic): void {
-    if (topic.sending >= mostSending) return;
+    if (topic.sending >= this.mostSending) return;
     topic.cancelTimer ??= this.kit.timer(gatherMs, () => this.flush(topic));
   }
 
   private flush(topic: Topic): void {
     topic.cancelTimer?.();
     topic.cancelTimer = null;
-    while (topic.waiting.length > 0 && topic.sending < mostSending) void this.send(topic, this.take(topic));
+    while (topic.waiting.length > 0 && topic.sending < this.mostSending) void this.send(topic, this.take(topic));
   }
 
   private take(topic: Topic): Waiting[] {

@@ -1,0 +1,35 @@
+// MQTTClientAuth: compares the password of a Connect packet with salted hashes. Other packets pass.
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { defineFilter } from '#proxy/pipeline/filter.ts';
+import { packetOf } from '#proxy/pipeline/packet.ts';
+import { mqttClientAuthSchema } from './schema.ts';
+
+export const mqttClientAuth = defineFilter({
+  schema: mqttClientAuthSchema,
+  create({ salt, auth }, scope) {
+    const users = Map.groupBy(auth, ({ username }) => username);
+    // Not 401, which would be CONNACK 4. Easegress answers 5.
+    const refused = rejection(scope, 403, 'unknown user or wrong password');
+    return {
+      handle(ctx) {
+        const { type, username, password = '' } = packetOf(ctx);
+        if (type !== 'Connect') return '';
+        // Easegress appends the salt, but the example in its manual has it in front. Unknown users take as long.
+        const hashes = [sha256(password, salt), sha256(salt, password)];
+        const isKnown = (users.get(username) ?? []).some(({ saltedSha256Pass }) =>
+          hashes.some((hash) => timingSafeEqual(Buffer.from(saltedSha256Pass, 'hex'), hash)),
+        );
+        scope.count(isKnown ? 'admitted' : 'refused');
+        if (isKnown) return '';
+        reject(ctx, refused);
+        return 'AuthFail';
+      },
+    };
+  },
+});
+
+function sha256(first: string | Buffer, second: string | Buffer): Buffer {
+  return createHash('sha256').update(first).update(second).digest();
+}

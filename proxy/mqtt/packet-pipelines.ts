@@ -1,0 +1,141 @@
+// The broker's hooks, made of pipelines. A packet runs through the current version of its pipeline as a request, and the
+// way the flow ends is the verdict. Whatever goes wrong refuses the packet. A flow that waits for nothing costs no promise.
+
+import { readWhole } from '#proxy/exchange/body.ts';
+import { ProxyError } from '#proxy/exchange/error.ts';
+import type { Body } from '#proxy/exchange/exchange.ts';
+import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
+import type { Packet } from '#proxy/pipeline/packet.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { RareWarning, type Warn } from '#proxy/pipeline/rare-warning.ts';
+import type { Client, PacketHooks, Refusal, Verdict } from './broker-types.ts';
+import { packetContext, type PacketFacts } from './packet-request.ts';
+import { splitShared } from './store/topics.ts';
+
+/** `current` is null while the pipeline is missing or broken. */
+interface Slot {
+  readonly name: string;
+  readonly current: PipelineInstance | null;
+}
+
+export type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
+
+/** Longer than KafkaMQTT waits for its brokers. */
+const longestRunMs = 30_000;
+/** Bytes of a response that are read so that its connection can be reused. */
+const mostDiscarded = 64 * 1024;
+const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${longestRunMs / 1000} s`);
+
+/** `warn` is told once a minute for each packet type why a pipeline cannot decide. */
+export function packetHooks(slots: PacketSlots, warn?: Warn): PacketHooks {
+  const [connect, publish, subscribe, unsubscribe, disconnect] = (
+    ['Connect', 'Publish', 'Subscribe', 'Unsubscribe', 'Disconnect'] as const
+  ).map((type) => slots[type] && new PacketPipeline(slots[type], warn));
+  return {
+    ...(connect && {
+      connect: (client, { password, will }) => connect.run(client, { type: 'Connect', password, topic: will?.topic }),
+    }),
+    ...(publish && {
+      publish: (client, message, isWill) =>
+        publish.run(client, { type: 'Publish', topic: message.topic, qos: message.qos, message, isWill }),
+    }),
+    ...(subscribe && {
+      subscribe: (client, filter, qos) => subscribe.run(client, { type: 'Subscribe', ...splitShare(filter), qos }),
+    }),
+    ...(unsubscribe && {
+      unsubscribe: (client, filter) => unsubscribe.run(client, { type: 'Unsubscribe', ...splitShare(filter) }),
+    }),
+    ...(disconnect && {
+      disconnect: (client, reason) => void disconnect.run(client, { type: 'Disconnect', reason }),
+    }),
+  };
+}
+
+/** A check of the topic must also hold for a shared subscription to it. */
+function splitShare(text: string): Pick<PacketFacts, 'topic' | 'shareGroup'> {
+  const { group, filter } = splitShared(text);
+  return { topic: filter, shareGroup: group };
+}
+
+class PacketPipeline {
+  private readonly slot: Slot;
+  private readonly warning: RareWarning;
+
+  constructor(slot: Slot, warn: Warn | undefined) {
+    this.slot = slot;
+    this.warning = new RareWarning({ pipeline: slot.name }, warn);
+  }
+
+  run(client: Client, facts: PacketFacts): Verdict | Promise<Verdict> {
+    const pipeline = this.slot.current;
+    if (pipeline === null) return this.unavailable('the pipeline is missing or invalid; see `easegress status`');
+    const ctx = packetContext(client, facts);
+    const ends: FlowEnd[] = [];
+    let wake: (() => void) | undefined;
+    pipeline.retain();
+    pipeline.run(ctx, (end) => {
+      ends.push(end);
+      wake?.();
+    });
+    if (ends.length > 0) return this.finish(ctx, pipeline, ends[0]);
+    const timer = setTimeout(() => ctx.abort(late), longestRunMs).unref();
+    return new Promise((resolve) => {
+      wake = () => {
+        clearTimeout(timer);
+        resolve(this.finish(ctx, pipeline, ends[0]));
+      };
+    });
+  }
+
+  private finish(ctx: Context, pipeline: PipelineInstance, end: FlowEnd | undefined): Verdict {
+    const status = end === 'passed' || end === 'ended' ? statusOf(ctx) : 500;
+    discard(ctx.close(ctx.aborted)?.body ?? null, () => {
+      ctx.runDoneHooks();
+      pipeline.release();
+    });
+    if (ctx.packet?.isBanned === true) return { kind: 'refuse', reason: 'banned', disconnect: true };
+    if (status < 300) return undefined;
+    // A device cannot cure these, except by trying again.
+    if (status >= 500 || status < 400 || status === 404 || status === 405 || status === 408) {
+      return this.unavailable((ctx.aborted ?? ctx.failure)?.message ?? `the response has status ${status}`);
+    }
+    if (status === 401 && ctx.packet?.type === 'Connect') return { kind: 'refuse', reason: 'badCredentials' };
+    return { kind: 'refuse', reason: refusals.get(status) ?? 'notAuthorized' };
+  }
+
+  private unavailable(reason: string): Verdict {
+    this.warning.tell('MQTT packets are refused because their pipeline fails', reason, performance.now());
+    return { kind: 'refuse', reason: 'unavailable' };
+  }
+}
+
+const refusals = new Map<number, Refusal>([
+  [400, 'invalid'],
+  [413, 'quotaExceeded'],
+  [415, 'invalid'],
+  [422, 'invalid'],
+  [429, 'quotaExceeded'],
+]);
+
+/** Unlike a request, a packet needs no response. Without one, a failure in any namespace counts. */
+function statusOf(ctx: Context): number {
+  const { answer, failure, unmapped } = ctx;
+  if (answer !== null) return answer.status < 300 && unmapped && failure !== null ? failure.status : answer.status;
+  if (failure !== null) return failure.status;
+  for (const { status } of ctx.responses.values()) if (status >= 300) return status;
+  return unmapped ? 403 : 200;
+}
+
+function discard(body: Body | null, done: () => void): void {
+  if (body === null) return done();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = setTimeout(() => {
+    body.cancel(late);
+    resolve();
+  }, longestRunMs).unref();
+  readWhole(body, mostDiscarded, () => {
+    clearTimeout(timer);
+    resolve();
+  });
+  void promise.then(done);
+}

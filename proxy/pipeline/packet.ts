@@ -1,0 +1,24 @@
+// An MQTT packet as filters see it. It comes from the broker, so neither an HTTP client nor a header can forge it.
+
+import type { RequestContext } from './filter.ts';
+
+export interface Packet {
+  readonly type: 'Connect' | 'Publish' | 'Subscribe' | 'Unsubscribe' | 'Disconnect';
+  readonly clientId: string;
+  /** Empty if the client has sent none. */
+  readonly username: string;
+  /** Only for Connect. */
+  readonly password: Buffer | undefined;
+  /** The topic of a message, the filter of a subscription without `$share/group/`, or for Connect the will's topic. */
+  readonly topic: string;
+  readonly qos: 0 | 1 | 2;
+  /** Set by a filter to refuse the packet and close the connection, whatever the rest of the flow does. */
+  isBanned: boolean;
+}
+
+/** For filters that only work on packets. An HTTP request fails with 500, so that it never passes unchecked. */
+export function packetOf({ packet }: RequestContext): Packet {
+  if (packet === null)
+    throw new Error('it only works on MQTT packets; use its pipeline in the `rules` of an MQTTProxy');
+  return packet;
+}
