@@ -3,6 +3,8 @@
 
 import type { Duplex } from 'node:stream';
 
+import type { StoreOptions } from './store/store.ts';
+
 export interface Broker extends AsyncDisposable {
   /** Serves one connection. The broker owns the stream from here on, handles its errors and destroys it. */
   accept(stream: Duplex, peer: Peer): void;
@@ -10,6 +12,8 @@ export interface Broker extends AsyncDisposable {
   configure(settings: BrokerSettings, hooks: PacketHooks): void;
   /** Publishes for a service, without hooks. Resolves when the store has the message, and rejects with the reason. */
   publish(publication: Publication): Promise<void>;
+  /** For the store's `onWill`. Passes a will through the `publish` hook to the subscribers. */
+  readonly publishWill: StoreOptions['onWill'];
   /** The clients that are connected to this proxy. The store lists sessions. */
   clients(): Iterable<Client>;
   /** Closes the client's connection to this proxy and keeps its session. Returns whether there was one. */
@@ -47,15 +51,13 @@ export interface BrokerSettings {
   /** PUBLISH packets of each client. A client over the limit is not read until the period ends. */
   readonly clientPublishLimit: RateLimit | undefined;
   readonly maxPacketBytes: number;
-  /** Unacknowledged QoS 1 and 2 messages that a client may send. */
+  /** Unacknowledged QoS 1 and 2 messages in each direction of a connection. */
   readonly receiveMaximum: number;
   /** Topic aliases that a client may define. */
   readonly topicAliasMaximum: number;
-  /** Time from the first byte of the connection to CONNACK. */
+  /** Time from `accept` to CONNACK. */
   readonly connectTimeoutMs: number;
-  /** Unsent bytes of a connection above which QoS 0 messages are dropped and the others wait in the session. */
-  readonly maxUnsentBytes: number;
-  /** A client that reads nothing for this long while it is over `maxUnsentBytes` is disconnected. */
+  /** A client that reads nothing for this long while packets wait for it is disconnected. */
   readonly writeTimeoutMs: number;
   /** MQTT 3 clients get unacknowledged messages again after this time. 0 disables it. MQTT 5 forbids it. */
   readonly retryIntervalMs: number;
@@ -143,6 +145,7 @@ export type CloseReason =
   | 'refused'
   | 'administrative'
   | 'storeUnavailable'
+  | 'internalError'
   | 'shutdown';
 
 /** Plain numbers that metrics and status read when they are asked. The store counts sessions, queues and its drops. */
@@ -160,6 +163,6 @@ export interface BrokerCounters {
   throttled: number;
   readonly refusedConnects: Record<Refusal | 'unsupportedVersion' | 'invalidClientId', number>;
   readonly closed: Record<CloseReason, number>;
-  /** `refused`: by a hook or the store. `tooLarge`: for the subscriber. `slowReader`: QoS 0 only. */
-  readonly dropped: Record<'refused' | 'tooLarge' | 'slowReader', number>;
+  /** Messages of clients that a hook or the store refused. */
+  readonly dropped: Record<'refused', number>;
 }

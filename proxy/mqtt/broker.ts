@@ -1,0 +1,178 @@
+// The MQTT broker of one MQTTProxy in one proxy: its connections, their common timer, and messages that no connection
+// sends. Sessions, subscriptions and retained messages belong to the store, which the caller opens and disposes.
+
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+
+import type { Broker, BrokerCounters, BrokerSettings, Client, PacketHooks } from './broker-types.ts';
+import { Connection } from './connection/connection.ts';
+import { ask, type BrokerContext, toMessage } from './connection/context.ts';
+import { RateWindow } from './connection/rate-window.ts';
+import { Turns } from './connection/turns.ts';
+import type { Message, Store, StoreOptions } from './store/store.ts';
+import { isTopicName } from './store/topics.ts';
+import { code } from './wire/codes.ts';
+import { PublishEncoder } from './wire/encode-publish.ts';
+
+export interface BrokerOptions {
+  readonly store: Store;
+  readonly settings: BrokerSettings;
+  readonly hooks: PacketHooks;
+  /** A hook threw, a will could not be stored, or the broker has a bug. Faults of clients are only counted. */
+  readonly onError: (error: unknown) => void;
+}
+
+const tickMs = 500;
+const drainStepMs = 50;
+const maxStringBytes = 0xffff;
+
+export function createBroker(options: BrokerOptions): Broker {
+  const context: BrokerContext = {
+    ...options,
+    draining: false,
+    opening: 0,
+    counters: newCounters(),
+    turns: new Turns(),
+    encoder: new PublishEncoder(),
+    connectRate: new RateWindow(),
+    links: new Map(),
+  };
+  const connections = new Set<Connection>();
+  const wills = new Set<Promise<void>>();
+  const timer = setInterval(() => {
+    const now = performance.now();
+    for (const connection of connections) if (!connection.tick(now)) connections.delete(connection);
+  }, tickMs).unref();
+  let disposed = false;
+
+  return {
+    counters: context.counters,
+    accept(stream, peer) {
+      if (disposed || stream.destroyed) stream.destroy();
+      else connections.add(new Connection(context, stream, peer));
+    },
+    configure(settings, hooks) {
+      context.settings = settings;
+      context.hooks = hooks;
+    },
+    async publish(publication) {
+      const message = toMessage(publication);
+      checkEncodable(message);
+      if ((await context.store.publish(message)) === 'quotaExceeded') {
+        throw new Error('The queue of a subscriber or the store of retained messages is full.');
+      }
+    },
+    publishWill(message, owner) {
+      const done: Promise<void> = publishWill(context, message, owner)
+        .catch(context.onError)
+        .finally(() => wills.delete(done));
+      wills.add(done);
+    },
+    clients: () => Array.from(context.links.values(), (link) => link.client),
+    disconnect(clientId) {
+      const link = context.links.get(clientId);
+      link?.connection.close('administrative', code.administrative);
+      return link !== undefined;
+    },
+    async drain(withinMs) {
+      context.draining = true;
+      const open = [...connections].filter((connection) => !connection.closed);
+      const start = performance.now();
+      for (const [index, connection] of open.entries()) {
+        const early = start + (withinMs * index) / open.length - performance.now();
+        if (early > drainStepMs && !connection.closed) await sleep(early);
+        connection.shutDown();
+      }
+    },
+    async [Symbol.asyncDispose]() {
+      disposed = true;
+      clearInterval(timer);
+      for (const connection of connections) connection.shutDown();
+      await nextTurn();
+      await Promise.all(wills);
+      for (const connection of connections) connection.destroy();
+      connections.clear();
+    },
+  };
+}
+
+async function publishWill(
+  context: BrokerContext,
+  will: Message,
+  owner: Parameters<StoreOptions['onWill']>[1],
+): Promise<void> {
+  const hook = context.hooks.publish;
+  // The connection is gone and may have been at another proxy, so only what the store keeps of the client is known.
+  const client: Client = {
+    clientId: owner.clientId,
+    username: owner.username,
+    version: 5,
+    peer: { address: owner.address ?? '', port: 0, transport: 'tcp' },
+    keepAliveSeconds: 0,
+    connectedAt: 0,
+    data: undefined,
+  };
+  const answer = hook && ask(context, () => hook(client, will, true));
+  // Without a pipeline the will must come before anything that the client's next connection publishes.
+  const verdict = answer instanceof Promise ? await answer : answer;
+  if (verdict?.kind === 'refuse' || (verdict?.kind === 'replace' && !isTopicName(verdict.topic))) {
+    context.counters.dropped.refused++;
+    return;
+  }
+  if (verdict?.kind === 'consume' || !context.settings.brokerMode) return;
+  const message = verdict ? { ...will, topic: verdict.topic, payload: verdict.payload } : will;
+  if ((await context.store.publish(message)) === 'quotaExceeded') context.counters.dropped.refused++;
+}
+
+/** What a client sent fits a packet by its nature. What a service sent may not. */
+function checkEncodable({ topic, properties = {} }: Message): void {
+  const { contentType = '', responseTopic, correlationData, userProperties = [] } = properties;
+  for (const name of [topic, responseTopic ?? topic]) {
+    if (!isTopicName(name)) throw new Error(`The topic ${JSON.stringify(name)} is empty, too deep or has a wildcard.`);
+  }
+  const texts = [topic, contentType, responseTopic ?? '', ...userProperties.flat()];
+  if (
+    texts.some((text) => text.includes('\0') || Buffer.byteLength(text) > maxStringBytes) ||
+    (correlationData?.length ?? 0) > maxStringBytes
+  ) {
+    throw new Error('The topic and each property may have at most 65,535 bytes, and text must not contain U+0000.');
+  }
+}
+
+function newCounters(): BrokerCounters {
+  return {
+    connections: 0,
+    connects: 0,
+    received: [0, 0, 0],
+    sent: [0, 0, 0],
+    receivedBytes: 0,
+    sentBytes: 0,
+    throttled: 0,
+    refusedConnects: {
+      badCredentials: 0,
+      notAuthorized: 0,
+      banned: 0,
+      quotaExceeded: 0,
+      invalid: 0,
+      unavailable: 0,
+      unsupportedVersion: 0,
+      invalidClientId: 0,
+    },
+    closed: {
+      client: 0,
+      connectionLost: 0,
+      keepAlive: 0,
+      connectTimeout: 0,
+      malformed: 0,
+      protocolError: 0,
+      packetTooLarge: 0,
+      slowReader: 0,
+      takenOver: 0,
+      refused: 0,
+      administrative: 0,
+      storeUnavailable: 0,
+      internalError: 0,
+      shutdown: 0,
+    },
+    dropped: { refused: 0 },
+  };
+}

@@ -1,0 +1,138 @@
+// Decides on a CONNECT and opens the client's session. Without anything that vouches for a client, it refuses.
+
+import { randomUUID } from 'node:crypto';
+
+import type { BrokerCounters, Client, Peer, Refusal } from '../broker-types.ts';
+import type { OpenRequest, Receiver, Session, Will } from '../store/store.ts';
+import { code } from '../wire/codes.ts';
+import type { Connect, Version } from '../wire/decode.ts';
+import { ask, type BrokerContext, toMessage } from './context.ts';
+
+export interface Applicant {
+  readonly connect: Connect;
+  readonly version: Version;
+  readonly peer: Peer;
+  readonly bytes: number;
+  readonly receiver: Receiver & { readonly closed: boolean };
+}
+
+export interface Refused {
+  readonly kind: 'refused';
+  readonly reason: keyof BrokerCounters['refusedConnects'];
+  readonly code: number;
+  readonly text: string | undefined;
+}
+
+export interface Admitted {
+  readonly kind: 'admitted';
+  readonly client: Client;
+  readonly session: Session;
+}
+
+const connackCodes: Readonly<Record<Refusal, number>> = {
+  badCredentials: code.badCredentials,
+  notAuthorized: code.notAuthorized,
+  banned: code.banned,
+  quotaExceeded: code.quotaExceeded,
+  invalid: code.implementationSpecific,
+  unavailable: code.serverUnavailable,
+};
+
+/** `settle` runs in the same step that stops counting the client as `opening`, so no other client takes its place. */
+export async function admit(
+  broker: BrokerContext,
+  applicant: Applicant,
+  settle: (outcome: Admitted | Refused) => void,
+): Promise<void> {
+  const { connect, version, peer, receiver } = applicant;
+  const early = screen(broker, applicant);
+  if (early) return settle(early);
+  const client: Client = {
+    clientId: connect.clientId || `auto-${randomUUID()}`,
+    username: connect.username,
+    version,
+    peer,
+    keepAliveSeconds: connect.keepAliveSeconds,
+    connectedAt: Date.now(),
+    data: undefined,
+  };
+  const hook = broker.hooks.connect;
+  if (hook) {
+    const { password, cleanStart, will } = connect;
+    const verdict = await ask(broker, () => hook(client, { password, cleanStart, ...(will && { will }) }));
+    if (verdict?.kind === 'refuse') return settle(refused(verdict.reason));
+    // A connection that has timed out must not take the session from a later one.
+    if (receiver.closed) return undefined;
+  }
+  const { maxConnections } = broker.settings;
+  if (
+    maxConnections > 0 &&
+    broker.links.size + broker.opening >= maxConnections &&
+    !broker.links.has(client.clientId)
+  ) {
+    return settle(refused('quotaExceeded', 'The broker has reached its limit of connections.'));
+  }
+  const request = openRequest(broker, connect, client);
+  let outcome: Admitted | Refused;
+  broker.opening++;
+  try {
+    const answer = broker.store.open(request, receiver);
+    const session = answer instanceof Promise ? await answer.catch(() => undefined) : answer;
+    if (session === undefined) outcome = refused('unavailable', 'The session store is unavailable.');
+    else if (session === 'quotaExceeded') outcome = refused(session, 'The broker has reached its limit of sessions.');
+    else outcome = { kind: 'admitted', client, session };
+  } finally {
+    broker.opening--;
+  }
+  return settle(outcome);
+}
+
+/** In seconds. The largest value of MQTT 5 means that the session never expires (3.1.2.11.2). */
+export function requestedExpiry(connect: Connect, version: Version): number {
+  if (version !== 5) return connect.cleanStart ? 0 : Infinity;
+  const seconds = connect.properties.sessionExpiryInterval ?? 0;
+  return seconds === 0xffff_ffff ? Infinity : seconds;
+}
+
+function screen(broker: BrokerContext, { connect, version, peer, bytes }: Applicant): Refused | undefined {
+  const { settings, hooks } = broker;
+  if (broker.draining) return refused('unavailable', 'The proxy is shutting down.');
+  if (settings.connectionLimit && broker.connectRate.take(settings.connectionLimit, bytes, performance.now()) > 0) {
+    return { ...refused('quotaExceeded', 'Too many clients are connecting.'), code: code.connectionRateExceeded };
+  }
+  if (connect.clientId === '' && (version === 3 || (version === 4 && !connect.cleanStart))) {
+    return { kind: 'refused', reason: 'invalidClientId', code: code.invalidClientId, text: undefined };
+  }
+  if (connect.properties.authenticationMethod !== undefined) {
+    const text = 'Enhanced authentication is not supported. Use a password or a client certificate.';
+    return { ...refused('badCredentials', text), code: code.badAuthenticationMethod };
+  }
+  if (!hooks.connect && !peer.certificate && !settings.anonymous) {
+    return refused('notAuthorized', 'The MQTTProxy has no Connect pipeline or client CA, and anonymous is not true.');
+  }
+  return undefined;
+}
+
+function refused(reason: Refusal, text?: string): Refused {
+  return { kind: 'refused', reason, code: connackCodes[reason], text };
+}
+
+function openRequest(broker: BrokerContext, connect: Connect, client: Client): OpenRequest {
+  return {
+    clientId: client.clientId,
+    username: client.username,
+    address: client.peer.address,
+    cleanStart: connect.cleanStart,
+    expirySeconds: requestedExpiry(connect, client.version),
+    receiveMaximum: Math.min(connect.properties.receiveMaximum ?? Infinity, broker.settings.receiveMaximum),
+    will: connect.will && toWill(connect.will),
+  };
+}
+
+function toWill(will: NonNullable<Connect['will']>): Will {
+  return {
+    message: { ...toMessage(will), expiresAt: undefined },
+    delaySeconds: will.properties?.willDelayInterval ?? 0,
+    expirySeconds: will.properties?.messageExpiryInterval,
+  };
+}

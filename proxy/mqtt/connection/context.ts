@@ -1,0 +1,102 @@
+// What the parts of a connection share with each other and with their broker.
+
+import type {
+  BrokerCounters,
+  BrokerSettings,
+  Client,
+  CloseReason,
+  PacketHooks,
+  Publication,
+  Refusal,
+  Verdict,
+} from '../broker-types.ts';
+import type { Answer, Message, Session, Store } from '../store/store.ts';
+import { code } from '../wire/codes.ts';
+import type { PublishEncoder } from '../wire/encode-publish.ts';
+import type { Outbox } from './outbox.ts';
+import type { RateWindow } from './rate-window.ts';
+import type { Turns } from './turns.ts';
+
+export interface BrokerContext {
+  settings: BrokerSettings;
+  hooks: PacketHooks;
+  draining: boolean;
+  /** Clients that have passed all checks and wait for the store. They count towards `maxConnections`. */
+  opening: number;
+  readonly store: Store;
+  readonly counters: BrokerCounters;
+  readonly turns: Turns;
+  readonly encoder: PublishEncoder;
+  readonly connectRate: RateWindow;
+  /** The admitted connections by client id. */
+  readonly links: Map<string, Link>;
+  readonly onError: (error: unknown) => void;
+}
+
+/** A connection whose client was admitted. */
+export interface Link {
+  readonly broker: BrokerContext;
+  readonly client: Client;
+  readonly session: Session;
+  readonly outbox: Outbox;
+  /** What CONNACK promised. */
+  readonly settings: BrokerSettings;
+  readonly connection: {
+    readonly closed: boolean;
+    close(reason: CloseReason, reasonCode?: number, text?: string): void;
+    /** Continues with the packets that had to wait. */
+    read(): void;
+  };
+}
+
+/** The reason codes that PUBACK, PUBREC and DISCONNECT have in common. */
+export const refusalCodes: Readonly<Record<Refusal, number>> = {
+  badCredentials: code.notAuthorized,
+  notAuthorized: code.notAuthorized,
+  banned: code.notAuthorized,
+  quotaExceeded: code.quotaExceeded,
+  invalid: code.implementationSpecific,
+  unavailable: code.unspecified,
+};
+
+/** Calls a hook. One that fails refuses. */
+export function ask(broker: BrokerContext, hook: () => Answer<Verdict>): Answer<Verdict> {
+  try {
+    const verdict = hook();
+    return verdict instanceof Promise ? verdict.catch((error: unknown) => failed(broker, error)) : verdict;
+  } catch (error) {
+    return failed(broker, error);
+  }
+}
+
+function failed(broker: BrokerContext, error: unknown): Verdict {
+  broker.onError(error);
+  return { kind: 'refuse', reason: 'unavailable' };
+}
+
+/** DISCONNECT has no "server unavailable". "Server busy" also tells a client to come back. */
+export function closeForStore(connection: Link['connection']): void {
+  connection.close('storeUnavailable', code.serverBusy, 'The session store is unavailable.');
+}
+
+/** The lifetime of the message starts now. */
+export function toMessage({ topic, payload, qos, retain, properties }: Publication): Message {
+  if (!properties) return { topic, payload, qos, retain, expiresAt: undefined, properties: undefined };
+  const { messageExpiryInterval, payloadFormatIndicator, contentType, responseTopic, correlationData, userProperties } =
+    properties;
+  const forwarded = {
+    ...(payloadFormatIndicator !== undefined && { payloadFormatIndicator }),
+    ...(contentType !== undefined && { contentType }),
+    ...(responseTopic !== undefined && { responseTopic }),
+    ...(correlationData && { correlationData }),
+    ...(userProperties && { userProperties }),
+  };
+  return {
+    topic,
+    payload,
+    qos,
+    retain,
+    expiresAt: messageExpiryInterval === undefined ? undefined : Date.now() + messageExpiryInterval * 1000,
+    properties: Object.keys(forwarded).length === 0 ? undefined : forwarded,
+  };
+}
