@@ -46,6 +46,7 @@ import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
+import { mqttSessionRows } from './mqtt-session-limits.ts';
 import { sidecarRows } from './sidecar-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
 import { gatewayRows } from './gateway-limits.ts';
@@ -84,6 +85,9 @@ ${table(head, registryRows(count, size))}
 ## Sidecars
 
 ${table(head, sidecarRows(count))}
+## MQTT sessions
+
+${table(head, mqttSessionRows(count, size))}
 ## Console
 
 ${table(head, consoleRows(size))}
