@@ -94,6 +94,17 @@ describe('memory store', () => {
     expect([store.publish(message('t', 'kept')), drops]).toEqual(['accepted', ['queueFull']]);
   });
 
+  it('publishes wills one after another when each one fills the queue of another client', async () => {
+    const { store } = start({ maxQueuedMessages: 1 });
+    for (let n = 0; n < 3000; n++) {
+      const will = { message: message(`${n + 1}`, 'gone'), delaySeconds: 0 };
+      await (await StoreClient.open(store, `${n}`, { expirySeconds: 0, will })).subscribe(`${n}`);
+      store.publish(message(`${n}`, 'unacknowledged'));
+    }
+    store.publish(message('0', 'too many'));
+    expect(store.figures().sessions).toBe(0);
+  });
+
   it('skips a packet identifier that is still in use when the identifiers wrap around', async () => {
     const { store } = start();
     const client = await StoreClient.open(store, 'c');

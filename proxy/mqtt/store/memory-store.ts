@@ -43,6 +43,7 @@ const wallClock: Clock = {
 export class MemoryStore implements Store {
   readonly #sessions = new Map<string, SessionState>();
   readonly #onWill: StoreOptions['onWill'];
+  readonly #dueWills: Parameters<StoreOptions['onWill']>[] = [];
   readonly #clock: Clock;
   readonly #account: Account;
   readonly #scope: OutboxScope;
@@ -195,7 +196,13 @@ export class MemoryStore implements Store {
     if (!will) return;
     const { message, expirySeconds } = will;
     const expiresAt = expirySeconds === undefined ? undefined : this.#clock.now() + expirySeconds * 1000;
-    this.#onWill({ ...message, expiresAt }, state.client);
+    // A will can end further sessions. Their wills join this loop, because a long chain would overflow the stack.
+    if (this.#dueWills.push([{ ...message, expiresAt }, state.client]) > 1) return;
+    try {
+      for (const due of this.#dueWills) this.#onWill(...due);
+    } finally {
+      this.#dueWills.length = 0;
+    }
   }
 
   #takeWill(state: SessionState): Will | undefined {
