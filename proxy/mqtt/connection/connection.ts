@@ -147,7 +147,7 @@ export class Connection implements Receiver {
     const keepAliveMs = (this.#link?.client.keepAliveSeconds ?? 0) * 1500;
     if (!this.#link) {
       if (elapsed > settings.connectTimeoutMs) this.close('connectTimeout');
-    } else if (blockedSince !== 0 && now - blockedSince > settings.writeTimeoutMs) {
+    } else if (blockedSince !== undefined && now - blockedSince > settings.writeTimeoutMs) {
       this.close('slowReader');
       this.#stream.destroy();
     } else if (keepAliveMs > 0 && elapsed > keepAliveMs && !this.#paused) {

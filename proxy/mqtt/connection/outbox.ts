@@ -17,8 +17,8 @@ const maxWriteBytes = 64 * 1024;
 const maxUnreadReplies = 1024;
 
 export class Outbox {
-  /** Since when the client has read nothing although bytes wait for it, by `performance.now`. 0 if it reads. */
-  blockedSince = 0;
+  /** Since when the client has read nothing although bytes wait for it, by `performance.now`. */
+  blockedSince: number | undefined;
   readonly #stream: Writable;
   readonly #turns: Turns;
   readonly #owner: { onWritable(): void };
@@ -34,7 +34,7 @@ export class Outbox {
   }
 
   get writable(): boolean {
-    return this.blockedSince === 0 && this.#weight < maxWeight;
+    return this.blockedSince === undefined && this.#weight < maxWeight;
   }
 
   /** The client keeps asking and does not read the answers. Its connection must stop reading. */
@@ -53,7 +53,7 @@ export class Outbox {
   }
 
   reply(packet: Piece): void {
-    if (this.blockedSince !== 0) this.#unreadReplies++;
+    if (this.blockedSince !== undefined) this.#unreadReplies++;
     this.#add(packet);
   }
 
@@ -66,7 +66,7 @@ export class Outbox {
 
   flush(): void {
     this.#scheduled = false;
-    if (this.blockedSince !== 0) return;
+    if (this.blockedSince !== undefined) return;
     const wasFull = !this.writable;
     if (!this.#write(false)) this.#block();
     else if (wasFull) this.#owner.onWritable();
@@ -82,7 +82,7 @@ export class Outbox {
     if (this.#pieces) this.#pieces.push(piece);
     else this.#pieces = [piece];
     this.#weight += pieceWeight + sizeOf(piece);
-    if (this.#scheduled || this.blockedSince !== 0) return;
+    if (this.#scheduled || this.blockedSince !== undefined) return;
     this.#scheduled = true;
     this.#turns.writeLater(this);
   }
@@ -90,7 +90,7 @@ export class Outbox {
   #block(): void {
     this.blockedSince = performance.now();
     this.#stream.once('drain', () => {
-      this.blockedSince = 0;
+      this.blockedSince = undefined;
       this.#unreadReplies = 0;
       // The next turn continues, because a stream may drain at once and this would never yield.
       this.#weight = maxWeight;

@@ -1,0 +1,391 @@
+// The broker with the memory store, on streams whose other end the test controls.
+// The rules of the specifications are in test/conformance/mqtt.
+
+import { Duplex } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { generate, type IConnectPacket, type IPublishPacket, type Packet, parser } from 'mqtt-packet';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { defaultBrokerSettings } from './broker-settings.ts';
+import type { Broker, BrokerSettings, PacketHooks, Peer, Verdict } from './broker-types.ts';
+import { createBroker } from './broker.ts';
+import { MemoryStore } from './store/memory-store.ts';
+import { DEFAULT_STORE_LIMITS, type Store } from './store/store.ts';
+
+const peer: Peer = { address: '192.0.2.1', port: 1, transport: 'tcp' };
+
+function start(settings: Partial<BrokerSettings> = {}, hooks: PacketHooks = {}) {
+  const errors: unknown[] = [];
+  const store: Store = new MemoryStore({
+    limits: DEFAULT_STORE_LIMITS,
+    onWill: (message, client) => broker.publishWill(message, client),
+    onDrop: () => undefined,
+  });
+  const broker = createBroker({
+    store,
+    settings: { ...defaultBrokerSettings, anonymous: true, ...settings },
+    hooks,
+    onError: (error) => errors.push(error),
+  });
+  onTestFinished(async () => {
+    await broker[Symbol.asyncDispose]();
+    await store[Symbol.asyncDispose]();
+  });
+  return { broker, store, errors };
+}
+
+async function settle(turns = 6): Promise<void> {
+  for (let turn = 0; turn < turns; turn++) await nextTurn();
+}
+
+class Device {
+  readonly writes: Buffer[] = [];
+  readonly stream: Duplex;
+  reads = true;
+  #packets: Packet[] = [];
+  #unblock: (() => void) | undefined;
+  readonly #version: 4 | 5;
+
+  constructor(broker: Broker, version: 4 | 5 = 5, from = peer) {
+    this.#version = version;
+    const decoder = parser({ protocolVersion: version }).on('packet', (packet) => this.#packets.push(packet));
+    this.stream = new Duplex({
+      read: () => undefined,
+      write: (chunk: Buffer, _encoding, done) => {
+        this.writes.push(chunk);
+        decoder.parse(chunk);
+        if (this.reads) done();
+        else this.#unblock = done;
+      },
+    });
+    broker.accept(this.stream, from);
+  }
+
+  get closed(): boolean {
+    return !this.stream.writable;
+  }
+
+  encode(packet: Packet | Buffer): Buffer {
+    return Buffer.isBuffer(packet) ? packet : generate(packet, { protocolVersion: this.#version });
+  }
+
+  /** Sends the packets in one chunk and returns what has arrived since the last call. */
+  async send(...packets: (Packet | Buffer)[]): Promise<Packet[]> {
+    if (packets.length > 0) this.stream.push(Buffer.concat(packets.map((packet) => this.encode(packet))));
+    await settle();
+    return this.#packets.splice(0);
+  }
+
+  connect(clientId: string, more: Partial<IConnectPacket> = {}): Promise<Packet[]> {
+    return this.send({ cmd: 'connect', protocolVersion: this.#version, clientId, ...more });
+  }
+
+  readAgain(): void {
+    this.reads = true;
+    this.#unblock?.();
+  }
+}
+
+async function connected(broker: Broker, clientId: string, version: 4 | 5 = 5): Promise<Device> {
+  const device = new Device(broker, version);
+  await device.connect(clientId);
+  return device;
+}
+
+async function subscriber(broker: Broker, qos: 0 | 1 | 2, version: 4 | 5 = 5): Promise<Device> {
+  const device = await connected(broker, `subscriber-${broker.counters.connects}`, version);
+  await device.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: '#', qos }] });
+  device.writes.length = 0;
+  return device;
+}
+
+function message(qos: 0 | 1 | 2, messageId = 1, more: Partial<IPublishPacket> = {}): IPublishPacket {
+  return { cmd: 'publish', topic: 't', payload: String(messageId), qos, messageId, dup: false, retain: false, ...more };
+}
+
+const payloads = (packets: Packet[]): string[] =>
+  packets.flatMap((packet) => (packet.cmd === 'publish' ? [packet.payload.toString()] : []));
+
+/** A Publish hook that answers when the test says so. */
+function slowHook() {
+  const answers: ((verdict: Verdict) => void)[] = [];
+  return { answers, publish: () => new Promise<Verdict>((resolve) => void answers.push(resolve)) };
+}
+
+function fakeTime(): void {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
+}
+
+afterEach(() => void vi.useRealTimers());
+
+describe('admission', () => {
+  it('refuses a client that nothing vouches for, and ignores what it sent after CONNECT', async () => {
+    const { broker } = start({ anonymous: false });
+    const connect: Packet = { cmd: 'connect', protocolVersion: 5, clientId: 'a' };
+    expect(await new Device(broker).send(connect, message(1))).toMatchObject([{ cmd: 'connack', reasonCode: 0x87 }]);
+    expect(await new Device(broker, 4).connect('a')).toMatchObject([{ returnCode: 5 }]);
+    expect(broker.counters.received).toEqual([0, 0, 0]);
+    const certified = new Device(broker, 5, { ...peer, certificate: { commonName: 'a', subject: 'CN=a' } });
+    expect(await certified.connect('a')).toMatchObject([{ reasonCode: 0 }]);
+  });
+
+  it('refuses when the hook fails, and leaves the connection with that client id alone', async () => {
+    const { broker, errors } = start();
+    const first = await connected(broker, 'a');
+    broker.configure(defaultBrokerSettings, { connect: () => Promise.reject(new Error('broken')) });
+    expect(await new Device(broker).connect('a')).toMatchObject([{ reasonCode: 0x88 }]);
+    expect([first.closed, errors.length]).toEqual([false, 1]);
+  });
+
+  it('lets a client take over its own connection at the limit of connections', async () => {
+    const { broker } = start({ maxConnections: 1 });
+    const first = await connected(broker, 'a');
+    expect(await new Device(broker).connect('b')).toMatchObject([{ reasonCode: 0x97 }]);
+    expect(await new Device(broker).connect('a')).toMatchObject([{ reasonCode: 0 }]);
+    expect(await first.send()).toMatchObject([{ cmd: 'disconnect', reasonCode: 0x8e }]);
+    expect([broker.counters.connections, [...broker.clients()].length]).toEqual([1, 1]);
+  });
+
+  it('limits the rate of connections', async () => {
+    const { broker } = start({ connectionLimit: { requests: 1, bytes: 0, periodMs: 60_000 } });
+    await connected(broker, 'a');
+    expect(await new Device(broker).connect('b')).toMatchObject([{ reasonCode: 0x9f }]);
+    expect(await new Device(broker, 4).connect('b')).toMatchObject([{ returnCode: 3 }]);
+  });
+});
+
+describe('bad input', () => {
+  it.each([
+    ['reserved flags', 'c100', 0x81],
+    ['QoS 3', '3606000174000100', 0x81],
+    ['a length of five bytes', '30ffffffff01', 0x81],
+    ['a topic longer than its packet', '3003000974', 0x81],
+    ['a topic that is not UTF-8', '30040001ff00', 0x81],
+    ['a wildcard in a topic', '300400012300', 0x90],
+    ['an unknown topic alias', '3006000003230001', 0x82],
+    ['a second CONNECT', '1000', 0x82],
+    ['the header of a huge packet', '30ffffff7f', 0x95],
+  ])('answers %s with its reason code', async (_name, hex, reasonCode) => {
+    const { broker, errors } = start();
+    const device = await connected(broker, 'a');
+    expect(await device.send(Buffer.from(hex, 'hex'))).toMatchObject([{ cmd: 'disconnect', reasonCode }]);
+    expect([device.closed, errors]).toEqual([true, []]);
+  });
+});
+
+describe('delivery', () => {
+  it('gives each subscriber its own QoS and version, also for a packet that arrives in pieces', async () => {
+    const { broker } = start();
+    const devices = [await subscriber(broker, 0, 4), await subscriber(broker, 1), await subscriber(broker, 2, 4)];
+    const sender = await connected(broker, 'sender');
+    const payload = Buffer.alloc(200_000, 'abc');
+    const bytes = sender.encode(message(2, 7, { payload, properties: { contentType: 'text/plain' } }));
+    for (let at = 0, size = 1; at < bytes.length; at += size++) sender.stream.push(bytes.subarray(at, at + size));
+    expect(await sender.send()).toMatchObject([{ cmd: 'pubrec', messageId: 7 }]);
+    const got = (await Promise.all(devices.map((device) => device.send()))).flat();
+    expect(got).toMatchObject([{ qos: 0 }, { qos: 1, properties: { contentType: 'text/plain' } }, { qos: 2 }]);
+    expect(payloads(got).every((text) => text === payload.toString())).toBe(true);
+  });
+
+  it('keeps the order of user properties', async () => {
+    const { broker } = start();
+    const device = await subscriber(broker, 0);
+    const packet = Buffer.from('3019000174' + '15' + '26000162000131' + '26000161000132' + '26000162000133', 'hex');
+    await device.send(packet);
+    expect(device.writes).toEqual([packet]);
+  });
+
+  it('encodes a message once, and joins the packets of one turn', async () => {
+    const { broker } = start();
+    const [one, two] = [await subscriber(broker, 0), await subscriber(broker, 0)];
+    await one.send(message(0));
+    expect(one.writes[0]).toBe(two.writes[0]);
+    await one.send(message(0, 2), message(0, 3), message(0, 4));
+    expect(two.writes).toHaveLength(2);
+    expect(payloads(await two.send())).toEqual(['1', '2', '3', '4']);
+  });
+
+  it('spreads a burst over several turns, and finishes it after the sender has left', async () => {
+    const { broker } = start();
+    const device = await subscriber(broker, 0);
+    const sender = await connected(broker, 'sender');
+    sender.stream.push(Buffer.concat(Array.from({ length: 5000 }, () => sender.encode(message(0)))));
+    sender.stream.push(null);
+    await nextTurn();
+    expect(broker.counters.received[0]).toBeLessThan(2500);
+    await settle(20);
+    expect(await device.send()).toHaveLength(5000);
+    expect(broker.counters.closed.connectionLost).toBe(1);
+  });
+
+  it('keeps messages in the session while a client does not read', async () => {
+    const { broker, store } = start();
+    const device = await subscriber(broker, 0);
+    device.reads = false;
+    for (let count = 0; count < 100; count++) {
+      await broker.publish({ topic: 't', payload: Buffer.alloc(20_000, `${count},`), qos: 0, retain: false });
+      await nextTurn();
+    }
+    expect(device.stream.writableLength).toBeLessThan(150_000);
+    expect(store.figures().queuedMessages).toBeGreaterThan(90);
+    device.readAgain();
+    await settle(30);
+    const order = payloads(await device.send()).map((text) => Number(text.split(',', 1)[0]));
+    expect(order).toEqual(Array.from({ length: 100 }, (_, index) => index));
+  });
+
+  it('stops reading from a client that never reads its answers, and then disconnects it', async () => {
+    fakeTime();
+    const { broker } = start();
+    const device = await connected(broker, 'a');
+    device.reads = false;
+    for (let count = 0; count < 60; count++) {
+      device.stream.push(Buffer.alloc(4000, 'c000', 'hex'));
+      await nextTurn();
+    }
+    expect(device.stream.isPaused()).toBe(true);
+    expect(broker.counters.receivedBytes).toBeLessThan(100_000);
+    vi.advanceTimersByTime(61_000);
+    expect([device.stream.destroyed, broker.counters.closed.slowReader]).toEqual([true, 1]);
+  });
+
+  it('rejects a message of a service that no packet can carry', async () => {
+    const { broker } = start();
+    const publication = { payload: Buffer.alloc(0), qos: 0, retain: false } as const;
+    await expect(broker.publish({ ...publication, topic: 'a/#' })).rejects.toThrow('wildcard');
+    await expect(broker.publish({ ...publication, topic: 'é'.repeat(40_000) })).rejects.toThrow('65,535');
+  });
+});
+
+describe('the Publish hook', () => {
+  it('runs for several packets at once, and its verdicts take effect in order', async () => {
+    const { answers, publish } = slowHook();
+    const { broker } = start({ receiveMaximum: 3 }, { publish });
+    const device = await subscriber(broker, 0);
+    const sender = await connected(broker, 'sender');
+    await sender.send(message(1, 1), message(1, 2), message(1, 3), message(0, 4), { cmd: 'disconnect' });
+    expect(answers).toHaveLength(3);
+    answers[2]?.({ kind: 'replace', topic: 't', payload: Buffer.from('new') });
+    answers[1]?.({ kind: 'refuse', reason: 'unavailable' });
+    expect(await sender.send()).toEqual([]);
+    answers[0]?.(undefined);
+    expect(await sender.send()).toMatchObject([
+      { messageId: 1, reasonCode: 0 },
+      { messageId: 2, reasonCode: 0x80 },
+      { messageId: 3, reasonCode: 0 },
+    ]);
+    answers[3]?.(undefined);
+    expect(payloads(await device.send())).toEqual(['1', 'new', '4']);
+    expect(broker.counters.closed.client).toBe(1);
+  });
+
+  it('closes an MQTT 3 connection instead of acknowledging a refused message', async () => {
+    const { answers, publish } = slowHook();
+    const { broker } = start({}, { publish });
+    const device = await subscriber(broker, 0);
+    const sender = await connected(broker, 'sender', 4);
+    await sender.send(message(1, 1), message(1, 2), message(1, 3));
+    answers[2]?.(undefined);
+    answers[1]?.({ kind: 'refuse', reason: 'unavailable' });
+    answers[0]?.(undefined);
+    expect(await sender.send()).toMatchObject([{ cmd: 'puback', messageId: 1 }]);
+    expect([sender.closed, payloads(await device.send())]).toEqual([true, ['1']]);
+  });
+
+  it.each([true, false])('sees a repeated QoS 2 message once (brokerMode %s)', async (brokerMode) => {
+    const { answers, publish } = slowHook();
+    const { broker } = start({ brokerMode }, { publish });
+    const device = await subscriber(broker, 0);
+    const sender = await connected(broker, 'sender', 4);
+    const again = message(2, 1, { dup: true });
+    await sender.send(message(2), again);
+    answers[0]?.(undefined);
+    expect(await sender.send()).toMatchObject([{ cmd: 'pubrec' }]);
+    expect(await sender.send(again, { cmd: 'pubrel', messageId: 1 })).toMatchObject([
+      { cmd: 'pubrec' },
+      { cmd: 'pubcomp' },
+    ]);
+    expect([answers.length, payloads(await device.send())]).toEqual([1, brokerMode ? ['1'] : []]);
+  });
+
+  it('decides on a will', async () => {
+    const { broker } = start(
+      {},
+      { publish: ({ clientId }) => (clientId === 'good' ? undefined : { kind: 'refuse', reason: 'notAuthorized' }) },
+    );
+    const device = await subscriber(broker, 0);
+    for (const clientId of ['bad', 'good']) {
+      const leaving = new Device(broker);
+      await leaving.connect(clientId, { will: { topic: 'will', payload: clientId } });
+      leaving.stream.destroy(new Error('reset'));
+    }
+    expect(payloads(await device.send())).toEqual(['good']);
+  });
+});
+
+describe('a store that answers later', () => {
+  it('is waited for, and its failure closes the connection without an acknowledgement', async () => {
+    const { broker, store } = start();
+    const open = vi.spyOn(store, 'open');
+    const sender = await connected(broker, 'sender');
+    const result = open.mock.results[0];
+    const session = result?.type === 'return' ? await result.value : undefined;
+    if (typeof session !== 'object') throw new Error('The session was not opened.');
+    const outcomes: ((stored: boolean) => void)[] = [];
+    session.publish = () =>
+      new Promise((resolve, reject) => {
+        outcomes.push((stored) => (stored ? resolve('accepted') : reject(new Error('down'))));
+      });
+    expect(await sender.send(message(1, 1), message(1, 2))).toEqual([]);
+    outcomes[0]?.(true);
+    expect(await sender.send()).toMatchObject([{ cmd: 'puback', messageId: 1 }]);
+    outcomes[1]?.(false);
+    expect(await sender.send()).toMatchObject([{ cmd: 'disconnect', reasonCode: 0x89 }]);
+  });
+});
+
+describe('time', () => {
+  it('closes a connection without CONNECT, and one that is silent for 1.5 times its keep-alive', async () => {
+    fakeTime();
+    const { broker } = start();
+    const [mute, device] = [new Device(broker), new Device(broker)];
+    await device.connect('a', { keepalive: 20 });
+    vi.advanceTimersByTime(29_500);
+    expect([mute.closed, device.closed]).toEqual([false, false]);
+    vi.advanceTimersByTime(1000);
+    expect(await device.send()).toMatchObject([{ cmd: 'disconnect', reasonCode: 0x8d }]);
+    vi.advanceTimersByTime(3000);
+    expect([mute.stream.destroyed, device.stream.destroyed]).toEqual([true, true]);
+  });
+
+  it('slows a client down to its publish limit and loses nothing', async () => {
+    fakeTime();
+    const { broker } = start({ clientPublishLimit: { requests: 2, bytes: 0, periodMs: 1000 } });
+    const sender = await connected(broker, 'sender');
+    expect(await sender.send(message(1, 1), message(1, 2), message(1, 3))).toHaveLength(2);
+    vi.advanceTimersByTime(1000);
+    expect(await sender.send()).toMatchObject([{ cmd: 'puback', messageId: 3 }]);
+  });
+
+  it('repeats an unacknowledged message only for MQTT 3', async () => {
+    fakeTime();
+    const { broker } = start({ retryIntervalMs: 1000 });
+    const [old, recent] = [await subscriber(broker, 1, 4), await subscriber(broker, 1)];
+    await broker.publish({ topic: 't', payload: Buffer.from('x'), qos: 1, retain: false });
+    vi.advanceTimersByTime(1500);
+    const got = await old.send();
+    expect(got).toMatchObject([{ dup: false }, { dup: true, messageId: got[0]?.messageId }]);
+    await old.send({ cmd: 'puback', messageId: got[0]?.messageId ?? 0 });
+    vi.advanceTimersByTime(5000);
+    expect([(await old.send()).length, (await recent.send()).length]).toEqual([0, 1]);
+  });
+
+  it('tells clients that the proxy shuts down, and admits no new ones', async () => {
+    const { broker } = start();
+    const device = await connected(broker, 'a');
+    await broker.drain(0);
+    expect(await device.send()).toMatchObject([{ cmd: 'disconnect', reasonCode: 0x8b }]);
+    expect(await new Device(broker).connect('b')).toMatchObject([{ reasonCode: 0x88 }]);
+  });
+});
