@@ -141,6 +141,7 @@ export type CloseReason =
   | 'protocolError'
   | 'packetTooLarge'
   | 'slowReader'
+  | 'overloaded'
   | 'takenOver'
   | 'refused'
   | 'administrative'

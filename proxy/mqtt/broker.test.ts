@@ -174,6 +174,22 @@ describe('bad input', () => {
   });
 });
 
+describe('incomplete packets', () => {
+  it('share one bound, which spares small packets and is freed when their connections end', async () => {
+    const { broker } = start();
+    const devices = await Promise.all(Array.from({ length: 35 }, (_, index) => connected(broker, `d${index}`)));
+    const packet = generate(message(1, 1, { payload: Buffer.alloc(4_000_000) }), { protocolVersion: 5 });
+    for (const device of devices.slice(1)) device.stream.push(packet.subarray(0, -1));
+    expect(await devices[34]?.send()).toMatchObject([{ cmd: 'disconnect', reasonCode: 0x89 }]);
+    expect(broker.counters.closed.overloaded).toBe(1);
+    expect(await devices[0]?.send(message(1))).toMatchObject([{ cmd: 'puback' }]);
+    devices[1]?.stream.destroy();
+    await settle();
+    await devices[0]?.send(packet.subarray(0, -1));
+    expect(await devices[0]?.send(packet.subarray(-1))).toMatchObject([{ cmd: 'puback' }]);
+  });
+});
+
 describe('delivery', () => {
   it('gives each subscriber its own QoS and version, also for a packet that arrives in pieces', async () => {
     const { broker } = start();

@@ -30,6 +30,7 @@ export function createBroker(options: BrokerOptions): Broker {
     ...options,
     draining: false,
     opening: 0,
+    bufferedBytes: 0,
     counters: newCounters(),
     turns: new Turns(),
     encoder: new PublishEncoder(),
@@ -98,15 +99,21 @@ export function createBroker(options: BrokerOptions): Broker {
 async function publishWill(
   context: BrokerContext,
   will: Message,
-  owner: Parameters<StoreOptions['onWill']>[1],
+  owner: Parameters<StoreOptions['onWill']>[1] & { readonly commonName?: string | undefined },
 ): Promise<void> {
   const hook = context.hooks.publish;
+  const { address = '', commonName } = owner;
   // The connection is gone and may have been at another proxy, so only what the store keeps of the client is known.
   const client: Client = {
     clientId: owner.clientId,
     username: owner.username,
     version: 5,
-    peer: { address: owner.address ?? '', port: 0, transport: 'tcp' },
+    peer: {
+      address,
+      port: 0,
+      transport: 'tcp',
+      ...(commonName !== undefined && { certificate: { commonName, subject: '' } }),
+    },
     keepAliveSeconds: 0,
     connectedAt: 0,
     data: undefined,
@@ -166,6 +173,7 @@ function newCounters(): BrokerCounters {
       protocolError: 0,
       packetTooLarge: 0,
       slowReader: 0,
+      overloaded: 0,
       takenOver: 0,
       refused: 0,
       administrative: 0,

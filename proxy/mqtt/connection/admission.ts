@@ -118,6 +118,7 @@ function refused(reason: Refusal, text?: string): Refused {
 }
 
 function openRequest(broker: BrokerContext, connect: Connect, client: Client): OpenRequest {
+  const commonName = client.peer.certificate?.commonName;
   return {
     clientId: client.clientId,
     username: client.username,
@@ -125,7 +126,7 @@ function openRequest(broker: BrokerContext, connect: Connect, client: Client): O
     cleanStart: connect.cleanStart,
     expirySeconds: requestedExpiry(connect, client.version),
     receiveMaximum: Math.min(connect.properties.receiveMaximum ?? Infinity, broker.settings.receiveMaximum),
-    will: connect.will && toWill(connect.will),
+    will: connect.will && { ...toWill(connect.will), ...(commonName !== undefined && { commonName }) },
   };
 }
 

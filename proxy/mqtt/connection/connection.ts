@@ -40,6 +40,9 @@ const pingresp = 0xd000;
 /** A control packet costs about as much CPU as this many bytes of messages. */
 const controlPacketCost = 8192;
 const maxPendingReplies = 1024;
+/** For all connections together. Above it, only a connection that holds little may go on. */
+const maxBufferedBytes = 128 * 1024 * 1024;
+const alwaysBufferedBytes = 64 * 1024;
 
 export class Connection implements Receiver {
   closed = false;
@@ -62,6 +65,7 @@ export class Connection implements Receiver {
   #since = performance.now();
   /** PUBREL and PUBCOMP that wait for the store. */
   #pendingReplies = 0;
+  #bufferedBytes = 0;
   #waiting = false;
   #reading = false;
   #paused = false;
@@ -126,6 +130,8 @@ export class Connection implements Receiver {
     this.#reading = true;
     try {
       const starved = this.#readPackets();
+      if (this.#countBuffered() && starved)
+        this.close('overloaded', code.serverBusy, 'Too many large packets are arriving.');
       if (starved && this.#inputEnded && this.#publisher?.idle !== false) this.close('connectionLost');
       else this.#setPaused(!starved && !this.closed);
     } catch (error) {
@@ -177,6 +183,7 @@ export class Connection implements Receiver {
     }
     this.#outbox.end();
     this.#inbox.clear();
+    this.#countBuffered();
     // Unread bytes would make the kernel reset the connection, and the client might lose the last packet.
     this.#setPaused(false);
     if (!link) return;
@@ -204,6 +211,17 @@ export class Connection implements Receiver {
     this.#broker.counters.receivedBytes += chunk.length;
     this.#inbox.push(chunk);
     this.read();
+  }
+
+  /** Returns true if this connection holds more than the broker can afford. */
+  #countBuffered(): boolean {
+    const broker = this.#broker;
+    const { unread } = this.#inbox;
+    broker.bufferedBytes += unread - this.#bufferedBytes;
+    this.#bufferedBytes = unread;
+    return (
+      unread > alwaysBufferedBytes && broker.bufferedBytes > Math.max(maxBufferedBytes, broker.settings.maxPacketBytes)
+    );
   }
 
   #setPaused(paused: boolean): void {

@@ -23,6 +23,8 @@ export interface BrokerContext {
   draining: boolean;
   /** Clients that have passed all checks and wait for the store. They count towards `maxConnections`. */
   opening: number;
+  /** What all connections hold of packets that they have not handled yet. */
+  bufferedBytes: number;
   readonly store: Store;
   readonly counters: BrokerCounters;
   readonly turns: Turns;
