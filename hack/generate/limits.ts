@@ -46,6 +46,7 @@ import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
+import { mqttConnectionRows } from './mqtt-connection-limits.ts';
 import { mqttSessionRows } from './mqtt-session-limits.ts';
 import { sidecarRows } from './sidecar-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
@@ -85,6 +86,9 @@ ${table(head, registryRows(count, size))}
 ## Sidecars
 
 ${table(head, sidecarRows(count))}
+## MQTT connections
+
+${table(head, mqttConnectionRows(count, size))}
 ## MQTT sessions
 
 ${table(head, mqttSessionRows(count, size))}

@@ -13,3 +13,16 @@ export const defaultBrokerSettings: BrokerSettings = {
   writeTimeoutMs: 60_000,
   retryIntervalMs: 0,
 };
+
+/** Bounds that no setting changes. */
+export const fixedLimits = {
+  /** Leaves room for a will, a user name and a password of the largest size. */
+  connectBytes: 256 * 1024,
+  /** Each filter may run a pipeline, and all of them are answered at once. */
+  filtersInPacket: 1024,
+  /** Each pair costs about 100 bytes of memory for 5 bytes of a packet. */
+  userProperties: 1024,
+  /** Incomplete packets of all connections. Above it, a connection may hold only `alwaysBufferedBytes`. */
+  bufferedBytes: 128 * 1024 * 1024,
+  alwaysBufferedBytes: 64 * 1024,
+} as const;

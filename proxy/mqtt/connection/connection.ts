@@ -7,6 +7,7 @@
 
 import type { Duplex } from 'node:stream';
 
+import { fixedLimits } from '../broker-settings.ts';
 import type { CloseReason, Peer } from '../broker-types.ts';
 import type { Answer, Delivery, EndReason, Receiver, Session } from '../store/store.ts';
 import { code, header, Violation } from '../wire/codes.ts';
@@ -33,16 +34,11 @@ import { subscribe, unsubscribe } from './subscriptions.ts';
 
 /** How long a closed connection may take to read its last packet. */
 const lingerMs = 2000;
-/** Leaves room for a will, a user name and a password of the largest size. */
-const maxConnectBytes = 256 * 1024;
 const largestPacket = 0x0fff_ffff + 5;
 const pingresp = 0xd000;
 /** A control packet costs about as much CPU as this many bytes of messages. */
 const controlPacketCost = 8192;
 const maxPendingReplies = 1024;
-/** For all connections together. Above it, only a connection that holds little may go on. */
-const maxBufferedBytes = 128 * 1024 * 1024;
-const alwaysBufferedBytes = 64 * 1024;
 
 export class Connection implements Receiver {
   closed = false;
@@ -220,7 +216,8 @@ export class Connection implements Receiver {
     broker.bufferedBytes += unread - this.#bufferedBytes;
     this.#bufferedBytes = unread;
     return (
-      unread > alwaysBufferedBytes && broker.bufferedBytes > Math.max(maxBufferedBytes, broker.settings.maxPacketBytes)
+      unread > fixedLimits.alwaysBufferedBytes &&
+      broker.bufferedBytes > Math.max(fixedLimits.bufferedBytes, broker.settings.maxPacketBytes)
     );
   }
 
@@ -246,7 +243,9 @@ export class Connection implements Receiver {
         this.close('protocolError');
         break;
       }
-      if (!inbox.next(link ? link.settings.maxPacketBytes : Math.min(maxConnectBytes, settings.maxPacketBytes))) {
+      if (
+        !inbox.next(link ? link.settings.maxPacketBytes : Math.min(fixedLimits.connectBytes, settings.maxPacketBytes))
+      ) {
         return true;
       }
       const size = inbox.end - inbox.start;

@@ -6,6 +6,7 @@
 
 import { type Packet, parser } from 'mqtt-packet';
 
+import { fixedLimits } from '../broker-settings.ts';
 import type { Client, Publication } from '../broker-types.ts';
 import type { Subscription } from '../store/store.ts';
 import { isTopicName } from '../store/topics.ts';
@@ -34,9 +35,6 @@ export interface Publish extends Publication {
   readonly packetId: number;
   readonly properties: Properties | undefined;
 }
-
-/** Each filter may run a pipeline, and all of them are answered at once. */
-const maxFiltersInPacket = 1024;
 
 const bodyOf = (packet: Inbox): Cursor => new Cursor(packet.bytes, packet.bodyStart, packet.end);
 
@@ -165,8 +163,8 @@ function checkFilterList(packet: Inbox, version: Version): { packetId: number; p
   const properties = version === 5 ? readProperties(body, subscribes ? 'subscribe' : 'unsubscribe') : undefined;
   if (body.done) throw new Violation(code.protocolError, 'The packet has no topic filter.');
   for (let count = 1; body.at < body.end; count++) {
-    if (count > maxFiltersInPacket) {
-      throw new Violation(code.quotaExceeded, `The packet has more than ${maxFiltersInPacket} topic filters.`);
+    if (count > fixedLimits.filtersInPacket) {
+      throw new Violation(code.quotaExceeded, `The packet has more than ${fixedLimits.filtersInPacket} topic filters.`);
     }
     body.text();
     if (subscribes) body.byte();

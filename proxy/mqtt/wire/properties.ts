@@ -1,6 +1,7 @@
 // The properties of MQTT 5 (2.2.2). `mqtt-packet` accepts any property in any packet, misses some duplicates and loses
 // the order of user properties, which a broker must keep [MQTT-3.3.2-18]. So they are read and written here.
 
+import { fixedLimits } from '../broker-settings.ts';
 import type { PublicationProperties } from '../broker-types.ts';
 import { code, Violation } from './codes.ts';
 import { Cursor } from './cursor.ts';
@@ -72,9 +73,6 @@ const allowed = {
   disconnect: [id.sessionExpiryInterval, id.reasonString],
 } satisfies Record<string, number[]>;
 
-/** Each pair costs about 100 bytes of memory for 5 bytes of a packet. */
-const maxUserProperties = 1024;
-
 /** Returns `undefined` for an empty list. */
 export function readProperties(packet: Cursor, place: keyof typeof allowed): Properties | undefined {
   const length = packet.varint();
@@ -86,8 +84,11 @@ export function readProperties(packet: Cursor, place: keyof typeof allowed): Pro
   while (!cursor.done) {
     const property = cursor.byte();
     if (property === id.userProperty) {
-      if ((properties.userProperties ??= []).push([cursor.text(), cursor.text()]) > maxUserProperties) {
-        throw new Violation(code.quotaExceeded, `The packet has more than ${maxUserProperties} user properties.`);
+      if ((properties.userProperties ??= []).push([cursor.text(), cursor.text()]) > fixedLimits.userProperties) {
+        throw new Violation(
+          code.quotaExceeded,
+          `The packet has more than ${fixedLimits.userProperties} user properties.`,
+        );
       }
       continue;
     }
