@@ -689,7 +689,7 @@ webhooks:
     rules:
       - apiGroups: [easegress.megaease.com]
         apiVersions: [v1alpha1]
-        resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries]
+        resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, mqttproxies]
         operations: [CREATE, UPDATE]
         scope: Namespaced
       - apiGroups: [networking.k8s.io]

@@ -22,6 +22,8 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     rooms: ['proxy/mqtt/store', 'proxy/process/log.ts', 'proxy/upstream/outbound.ts'],
     packages: ['ioredis'],
   },
+  // MQTT over WebSocket: turns a request of an HTTP route into a byte stream for the broker.
+  'proxy/mqtt/websocket': { rooms: ['proxy/exchange', 'proxy/mqtt/broker-types.ts', 'proxy/pipeline'] },
   // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
   'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
   'proxy/mqtt/packet-pipelines.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
@@ -190,6 +192,11 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
       'proxy/filters/index.ts',
       'proxy/http',
       'proxy/listeners',
+      'proxy/mqtt',
+      'proxy/mqtt/packet-pipelines.ts',
+      'proxy/mqtt/redis',
+      'proxy/mqtt/store',
+      'proxy/mqtt/websocket',
       'proxy/otlp',
       'proxy/pipeline',
       'proxy/process',

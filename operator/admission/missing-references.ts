@@ -39,6 +39,8 @@ function references({ kind, spec }: RawObject): Iterable<Reference> {
       return ofServer(spec);
     case 'Pipeline':
       return ofPipeline(spec);
+    case 'MQTTProxy':
+      return ofBroker(spec);
     case 'Ingress':
       return ofIngress(spec);
     case 'FunctionSpec':
@@ -65,6 +67,13 @@ function* ofServer(spec: unknown): Generator<Reference> {
       const at = `spec.rules[${i}].paths[${j}].backend`;
       yield* named(path, 'backend', { kind: 'Pipeline', path: at, result: closed });
     }
+  }
+}
+
+function* ofBroker(spec: unknown): Generator<Reference> {
+  for (const [i, rule] of entries(spec, 'rules')) {
+    const path = `spec.rules[${i}].pipeline`;
+    yield* named(rule, 'pipeline', { kind: 'Pipeline', path, result: 'such packets are refused' });
   }
 }
 

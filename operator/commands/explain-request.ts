@@ -41,7 +41,7 @@ export function askListeners(
   const { place, method, headers, ip, portOffset = 0, publicPorts } = request;
   const listeners = [...units.values()]
     .filter((unit) => unit.kind === 'listener')
-    .filter(({ name }) => !isSidecarListener(name));
+    .filter(({ name, content }) => !isSidecarListener(name) && content.mqtt === undefined);
   const publicOf = (unit: Unit<'listener'>): number => publicPorts?.get(portOf(unit)) ?? portOf(unit);
   const at = (port: number | null): Unit<'listener'>[] =>
     listeners.filter((unit) => suits(unit, { ...place, port: port === publicOf(unit) ? null : port }));

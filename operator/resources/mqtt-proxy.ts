@@ -127,7 +127,7 @@ export const mqttProxySchema = z.strictObject({
     .default(0),
   connectionLimit: rateLimit('Limit for the CONNECT packets of all clients of a proxy. Further clients are refused.'),
   clientPublishLimit: rateLimit('Limit for the PUBLISH packets of each client. A faster client is slowed down.'),
-  maxPacketSize: integer('Maximum size of a packet from a client, in bytes.', 128, 268_435_455).default(1_048_576),
+  maxPacketSize: integer('Maximum size of a packet from a client, in bytes.', 128, 268_435_455).default(4 * mib),
   retryInterval: durationField('Time after which MQTT 3 clients get an unacknowledged message again. 0s disables it.')
     .refine(
       (written) => {

@@ -110,13 +110,13 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     ],
     [
       'a kind that a gateway of ours does not have yet',
-      'apiVersion: easegress.megaease.com/v1alpha1\nkind: ServiceMesh\nmetadata: {name: a}\n',
-      'UnknownKind bad.yaml:1: there is no kind "ServiceMesh"; expected one of',
+      'apiVersion: easegress.megaease.com/v1alpha1\nkind: TCPServer\nmetadata: {name: a}\n',
+      'UnknownKind bad.yaml:1: there is no kind "TCPServer"; expected one of',
     ],
     [
       'a kind of Easegress that there is not here',
-      'kind: MQTTProxy\nname: a\n',
-      "UnknownKind bad.yaml:1: Easegress's `MQTTProxy` is not supported; keep the MQTT broker reachable without this gateway",
+      'kind: WAFController\nname: a\n',
+      "UnknownKind bad.yaml:1: Easegress's `WAFController` is not supported; keep a web application firewall in front of this gateway",
     ],
     [
       'a slip in a kind of another group',

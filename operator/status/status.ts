@@ -14,6 +14,7 @@ import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } 
 import { ExpiryWatch } from './expiry.ts';
 import type { GatewayApiStatus } from './gateway/describe.ts';
 import { FactsIndex } from './gateway/facts-index.ts';
+import { LoneBrokers } from './lone-brokers.ts';
 import { meshConditions } from './mesh.ts';
 import { UnitIndex } from './unit-index.ts';
 
@@ -83,6 +84,7 @@ export function createStatusTable(
 ): StatusTable {
   const backends = new BackendIndex();
   const expiry = new ExpiryWatch(now);
+  const brokers = new LoneBrokers();
   const entries = new Map<string, Entry>();
   const units = new UnitIndex();
   const facts = new FactsIndex();
@@ -113,6 +115,7 @@ export function createStatusTable(
   const takeDelta = (delta: CompileDelta, dirty: Set<string>): void => {
     units.take(delta, dirty);
     backends.take(delta);
+    brokers.take(delta);
     expiry.take(delta, dirty);
     for (const [key, diagnostics] of delta.diagnostics) {
       const entry = entries.get(key);
@@ -165,7 +168,7 @@ export function createStatusTable(
           continue;
         }
         const { key: object, generation } = entry;
-        const timely = expiry.findings(key);
+        const timely = [...expiry.findings(key), ...brokers.findings(object, units.unitsOf(key).keys(), acks)];
         const diagnostics =
           timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
         // A non-leader knows less about the fleet than the leader recorded in the object.

@@ -27,4 +27,11 @@ export const mqttDiagnostics = {
     remedy:
       'Set `brokerMode: true`, or add a rule for `Publish`. If clients only receive messages, set `brokerMode: false`.',
   },
+  MQTTStoreMissing: {
+    severity: 'warning',
+    title: 'Proxies do not share an MQTT broker',
+    cause:
+      'An MQTTProxy without a store runs on several proxies. Each has its own sessions, subscribers and retained messages.',
+    remedy: 'Set `store.redis`, or run one proxy.',
+  },
 } as const;

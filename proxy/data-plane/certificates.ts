@@ -50,15 +50,21 @@ export class Certificates {
   }
 
   setOwner({ name, content }: Pick<Unit<'owner'>, 'name' | 'content'>): void {
-    const former = this.withdraw(name);
     const { certificates = [], listener } = content;
+    this.hold(name, { listener, certificates, order: orderOf(content), isGateway: content.serverNames !== undefined });
+  }
+
+  /** An MQTT listener has no owners, and names its certificates itself. */
+  setListener({ name, content: { mqtt } }: Unit<'listener'>): void {
+    if (mqtt !== undefined)
+      this.hold(name, { listener: name, certificates: mqtt.certificates, order: '', isGateway: false });
+  }
+
+  private hold(name: string, held: Held): void {
+    const former = this.withdraw(name);
+    const { certificates } = held;
     if (certificates.length === 0) return this.forget(former);
-    this.held.set(name, {
-      listener,
-      certificates,
-      order: orderOf(content),
-      isGateway: content.serverNames !== undefined,
-    });
+    this.held.set(name, held);
     for (const certificate of certificates) {
       this.holders.add(certificate, name);
       this.index(name, certificate);

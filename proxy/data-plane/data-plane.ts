@@ -2,7 +2,8 @@
 // running ones, then swaps them all at once. The cost depends on the size of the change, and unchanged units are not
 // touched.
 //
-//   prepare:  endpoints, certificates · upstreams, values ─▶ pipelines ─▶ rules ─▶ owners · listeners      each unit fails alone
+//   prepare:  endpoints, certificates · upstreams, values ─▶ pipelines, brokers ─▶ rules ─▶ owners · listeners
+//             (each unit fails alone)
 //   commit:   the same order, less what some thread rejected, then what was removed
 //
 // Units refer to each other through slots, so a change does not rebuild the units that refer to it. An empty slot answers
@@ -24,6 +25,7 @@ import type { PipelineKit } from '#proxy/pipeline/pipeline.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { threadCell, type SeriesPages } from '#proxy/process/series.ts';
 import type { UpstreamKit } from '#proxy/upstream/kit.ts';
+import { Brokers, type ThreadGroupFacts } from './brokers.ts';
 import { Certificates } from './certificates.ts';
 import { Pipelines } from './pipelines.ts';
 import { Ports, type PortKit } from './ports.ts';
@@ -44,6 +46,8 @@ export interface PlaneKit {
   readonly upstream: UpstreamKit;
   readonly pipeline: Omit<PipelineKit, 'previous' | 'upstream' | 'value'>;
   readonly port: PortKit;
+  /** Absent = this is the only data thread. */
+  readonly group?: ThreadGroupFacts | undefined;
 }
 
 /** A prepared change that is not yet committed or aborted. */
@@ -58,11 +62,12 @@ interface Preparing {
   readonly mark: (unit: string) => void;
 }
 
-export function createDataPlane(kit: PlaneKit): ServingPlane {
+export function createDataPlane(kit: PlaneKit): ServingPlane & { readonly brokers: Brokers } {
   return new ThreadPlane(kit);
 }
 
 class ThreadPlane implements ServingPlane {
+  readonly brokers: Brokers;
   private readonly kit: PlaneKit;
   private readonly upstreams: Upstreams;
   private readonly values = new Values();
@@ -84,6 +89,14 @@ class ThreadPlane implements ServingPlane {
       value: (name) => this.values.find(name),
       forwarder: (name, settings, outside) => this.upstreams.forwarder(name, settings, outside),
     });
+    const { log, group } = kit;
+    this.brokers = new Brokers({
+      log,
+      group,
+      index: kit.port.index,
+      outbound: kit.pipeline.outbound,
+      pipelines: this.pipelines,
+    });
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
     this.certificates = new Certificates((listener, host) => this.routes.ownerOf(listener, host));
     const { drainMs = 30_000, timer } = kit.port;
@@ -91,6 +104,7 @@ class ThreadPlane implements ServingPlane {
     this.ports = new Ports(kit.port, {
       tunnels: this.tunnels,
       backends: this.upstreams,
+      brokers: this.brokers,
       certificates: this.certificates,
       hosts: (listener) => this.routes.table(listener),
       pipeline: (name) => this.pipelines.slots.find(name) ?? undefined,
@@ -138,6 +152,7 @@ class ThreadPlane implements ServingPlane {
     }
     this.routes.commit(removes, rejected);
     for (const unit of ofKind(change, 'owner')) if (!rejected.has(unit.name)) this.certificates.setOwner(unit);
+    for (const unit of ofKind(change, 'listener')) if (!rejected.has(unit.name)) this.certificates.setListener(unit);
     for (const [name, staged] of late) {
       change.mark(name);
       staged.commit();
@@ -203,7 +218,8 @@ class ThreadPlane implements ServingPlane {
 
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
     const end = performance.now() + graceMs + deadlineMs;
-    const cut = await this.ports.drain(graceMs, deadlineMs);
+    const [, cut] = await Promise.all([this.brokers.drain(graceMs, deadlineMs), this.ports.drain(graceMs, deadlineMs)]);
+    await this.brokers.close();
     if (!(await this.pipelines.flush(Math.max(0, end - performance.now()))))
       this.kit.log.warn({ deadlineMs }, 'the deadline has passed; messages that filters had queued are lost');
     this.upstreams.dispose();
@@ -237,6 +253,7 @@ class ThreadPlane implements ServingPlane {
         else change.staged.set(unit.name, staged);
       });
     }
+    for (const unit of ofKind(change, 'broker')) late.push(this.stageLater(change, unit, this.brokers.prepare(unit)));
     if (late.length > 0) await Promise.all(late);
   }
 
@@ -292,6 +309,7 @@ class ThreadPlane implements ServingPlane {
 
   private remove(name: string): void {
     this.unrefer(name);
+    this.brokers.remove(name);
     this.pipelines.remove(name);
     this.upstreams.remove(name);
     this.values.remove(name);
@@ -336,7 +354,7 @@ const noSlots: SlotNames = { to: 'pipeline', names: [] };
 /** The slots of pipelines or upstreams that a unit refers to. */
 function slotsOf(unit: AnyUnit): SlotNames {
   const { kind } = unit;
-  if (kind === 'rule') return { to: 'pipeline', names: unitReferences(unit).slice() };
+  if (kind === 'rule' || kind === 'broker') return { to: 'pipeline', names: unitReferences(unit).slice() };
   if (kind === 'pipeline') {
     return { to: 'upstream', names: unit.content.filters.flatMap(({ upstreams }) => Object.values(upstreams)) };
   }

@@ -22,13 +22,15 @@ export class Pipelines {
   prepare(unit: Unit<'pipeline'>): Staged | Promise<Staged> {
     const previous = this.slots.find(unit.name)?.current ?? null;
     const built = preparePipeline(unit, { ...this.kit, previous });
-    return built instanceof Promise ? built.then((late) => this.staged(unit, late)) : this.staged(unit, built);
+    return built instanceof Promise
+      ? built.then((late) => this.staged(unit.name, late))
+      : this.staged(unit.name, built);
   }
 
-  private staged(unit: Unit<'pipeline'>, instance: PipelineInstance): Staged {
+  staged(name: string, instance: PipelineInstance): Staged {
     return {
       commit: () => {
-        const slot = this.slots.slot(unit.name);
+        const slot = this.slots.slot(name);
         const former = slot.current;
         slot.current = instance;
         for (const filter of instance.filters) filter.activate();

@@ -22,6 +22,7 @@ import { CidrSet } from '#proxy/primitives/ip.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { bindRejection } from '#proxy/threads/bind-rejection.ts';
+import type { Brokers } from './brokers.ts';
 import type { Certificates } from './certificates.ts';
 import { connectionRecord } from './connection-record.ts';
 import { type Backends, ServiceRoute } from './passthrough-route.ts';
@@ -79,6 +80,7 @@ export interface PortScope {
   readonly certificates: Certificates;
   readonly tunnels: Tunnels;
   readonly backends: Backends;
+  readonly brokers: Pick<Brokers, 'serviceOf'>;
 }
 
 export class Ports {
@@ -107,6 +109,7 @@ export class Ports {
     const words = new Int32Array(block);
     const usual = { requests: new RequestCount(words, index), trustedPeers: this.kit.trustedPeers };
     const port: Port = new Port(name, (made) => this.handlerOf(made), usual);
+    const tls = this.kit.tls.kitOf(name, this.scope.certificates.source(name));
     try {
       const listener = await openListener({
         ...(relays === undefined ? {} : { relays }),
@@ -124,7 +127,8 @@ export class Ports {
         connections: words,
         share: 1 + index,
         figures: figuresOf(words, index),
-        tls: this.kit.tls.kitOf(name, this.scope.certificates.source(name)),
+        tls: content.mqtt === undefined ? tls : { ...tls, alpn: ['mqtt'] },
+        serviceOf: (broker) => this.scope.brokers.serviceOf(broker),
         hostTls: this.hostTlsOf(name),
         onRefused: (cause, peer) => this.kit.observer.done(connectionRecord(name, cause, peer)),
       });

@@ -53,6 +53,8 @@ export interface ThreadStart extends AccessLogStart {
   readonly index: number;
   /** Number of data threads. Default: 1. */
   readonly count?: number;
+  /** The same in all threads of a proxy, and in no others. */
+  readonly groupId?: string;
   /** False if threads cannot share a port. */
   readonly reusePort: boolean;
   readonly trustedPeers: readonly string[];
@@ -145,6 +147,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const plane = createDataPlane({
     log,
     series,
+    group: { id: start.groupId ?? '', count: start.count ?? 1 },
     upstream: {
       ...clock,
       random: Math.random,

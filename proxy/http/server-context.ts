@@ -87,10 +87,14 @@ export function addressOf(socket: Socket): string {
   return (socket as RelayedSocket)[relayedFor]?.address ?? plainAddress(socket.remoteAddress);
 }
 
+export function portOf(socket: Socket): number {
+  return (socket as RelayedSocket)[relayedFor]?.port ?? socket.remotePort ?? 0;
+}
+
 export function peerOf(socket: Socket, memory: ConnectionMemory): Peer {
   return {
     address: addressOf(socket),
-    port: (socket as RelayedSocket)[relayedFor]?.port ?? socket.remotePort ?? 0,
+    port: portOf(socket),
     localAddress: plainAddress(socket.localAddress),
     localPort: socket.localPort ?? 0,
     tls: 'encrypted' in socket ? peerTls(socket as TLSSocket) : undefined,

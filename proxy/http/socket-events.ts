@@ -34,6 +34,17 @@ export function ownSocket(socket: Socket, owner: SocketOwner): void {
   socket.on('close', onClose);
 }
 
+/** Makes it an ordinary stream again. Its errors stay ignored. */
+export function disownSocket(socket: Socket): void {
+  if ((socket as Partial<OwnedSocket>)[ownerOf] === undefined) return;
+  socket.push = plainPush;
+  socket.off('data', onData).off('end', onEnd).off('drain', onDrain).off('close', onClose);
+}
+
+function plainPush(this: Socket, chunk: Buffer | null): boolean {
+  return Readable.prototype.push.call(this, chunk);
+}
+
 /** For a socket with an owner: reads through the shared buffer. The owner gets copies. */
 export function readCheaply(socket: Socket): void {
   readShared(socket, onData);

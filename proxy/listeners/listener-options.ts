@@ -9,6 +9,7 @@ import type { Http2Limits } from '#proxy/http2/limits.ts';
 import type { CidrSet } from '#proxy/primitives/ip.ts';
 import type { AddressPlaces } from './address-places.ts';
 import type { ClientPlaces } from './client-places.ts';
+import type { RawService } from './raw-connection.ts';
 import type { TlsKit } from './tls-acceptor.ts';
 import type { HostTlsSource } from './tls-dispatcher.ts';
 
@@ -24,6 +25,8 @@ export interface ListenerOptions {
   readonly share?: number;
   /** Required if the port can use https. Handshakes start with the first update(). */
   readonly tls?: TlsKit;
+  /** Required if the content has `mqtt`. Takes the name of the broker's unit. */
+  readonly serviceOf?: (broker: string) => RawService;
   readonly hostTls?: HostTlsSource;
   /** A malformed request was answered with `cause.status`, without creating an exchange. */
   readonly onRefused?: (cause: ProxyError, peer: Peer) => void;

@@ -33,6 +33,7 @@ import { Passthrough, type PassthroughRoute } from './passthrough.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
 import type { Relayed } from './proxy-header.ts';
+import { RawConnection, type RawService } from './raw-connection.ts';
 import { type DispatcherOwner, TlsDispatcher } from './tls-dispatcher.ts';
 
 export interface Listener {
@@ -90,6 +91,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private readonly sockets: ListenSockets;
   private context: ServerContext;
   private acceptor: TlsDispatcher | null = null;
+  /** Set if the port does not speak HTTP. */
+  private service: RawService | undefined;
   private readonly mesh: MeshAcceptor;
   /** Raw sockets during their TLS handshake. */
   private readonly handshakes = new Map<Socket, Arrival>();
@@ -116,7 +119,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.mesh.mode = content.meshTls;
     this.maxConnections = content.maxConnections;
     this.policy = policyOf(content);
-    this.ready = content.tls === undefined;
+    this.ready = content.tls === undefined && content.mqtt === undefined;
     this.figures = options.figures ?? new Int32Array(figure.perThread);
     this.addresses = new AddressDoor(options.places ?? anyPlaces, `${content.address}:${content.port}`, this);
     this.clients = options.clients ?? anyClients;
@@ -153,6 +156,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.context.keepAliveTimeout = content.keepAliveTimeout;
     this.maxConnections = content.maxConnections;
     this.follow(content);
+    this.service = content.mqtt === undefined ? undefined : this.options.serviceOf?.(content.mqtt.broker);
     if (content.tls !== undefined) this.secure(content.tls);
     this.mesh.mode = content.meshTls;
     for (const connection of this.open) if (this.mesh.forbids(connection)) connection.close();
@@ -280,6 +284,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     arrival.handedOver();
     this.open.delete(arrival);
     keepClient(socket, raw);
+    if (this.service !== undefined) return void this.open.add(new RawConnection(socket, this.context, this.service));
     const connection = this.serve(socket, protocolOf(socket.alpnProtocol));
     closeAtExpiry(connection, socket);
     // The settings may have changed during the handshake.
@@ -378,6 +383,12 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   /** `rest`: data that was already read, or null. */
   begin(arrival: Arrival, rest: Buffer | null): void {
     const { acceptor } = this;
+    if (acceptor === null && this.service !== undefined) {
+      arrival.secure(rest);
+      this.open.delete(arrival);
+      this.open.add(new RawConnection(arrival.socket, this.context, this.service));
+      return;
+    }
     if (acceptor === null) {
       arrival.admit(this.context.keepAliveTimeout);
       if (rest !== null && rest.length > 0) arrival.receive(rest);

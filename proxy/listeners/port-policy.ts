@@ -4,8 +4,8 @@ import type { ListenerContent, PortLimits } from '#proxy/contract/units.ts';
 import { type ConnectionLimits, requestHeadLimits } from '#proxy/http/limits.ts';
 
 /** Does not include certificates, which are replaced without closing connections. */
-export function policyOf({ protocol, tls }: ListenerContent): string {
-  return JSON.stringify([protocol, tls === undefined ? null : { ...tls, defaultCertificate: null }]);
+export function policyOf({ protocol, tls, mqtt }: ListenerContent): string {
+  return JSON.stringify([protocol, mqtt?.broker, tls === undefined ? null : { ...tls, defaultCertificate: null }]);
 }
 
 export function limitsOf(usual: ConnectionLimits, stated: PortLimits): ConnectionLimits {

@@ -72,6 +72,8 @@ export interface TlsKit {
   readonly onContext?: ContextCount;
   /** The current credentials of the process. */
   readonly mesh?: () => MeshCredentials | null;
+  /** Replaces the ALPN names of HTTP. */
+  readonly alpn?: readonly string[];
   /** Maximum number of concurrent handshakes. */
   readonly maxHandshakes?: number;
 }
@@ -316,7 +318,7 @@ export class TlsAcceptor {
       requestCert: clientAuth !== 'none',
       // admits() refuses clients, because Node would close the connection without an alert.
       rejectUnauthorized: false,
-      ALPNProtocols: [...alpnNames],
+      ALPNProtocols: [...(kit.alpn ?? alpnNames)],
       handshakeTimeout: this.owner.handshakeTimeout,
       SNICallback: contextByName((name) => this.contextFor(name)),
     });

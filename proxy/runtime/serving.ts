@@ -1,6 +1,6 @@
 // Puts the main thread's side together from settings: counters, resolver, threads, runtime.
 
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { CacheManager } from '#proxy/cache/manager.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
@@ -112,6 +112,7 @@ export async function startServing(
   const maxClients = clientsFor(descriptorLimit(), count, log);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
   const sharedData = await openSharedData(settings, log);
+  const groupId = randomUUID();
   const mesh = new MeshHolder();
   const failing = new FailingServers(log);
   // Threads have nothing to report before they get units, which is after the runtime has started.
@@ -132,6 +133,7 @@ export async function startServing(
         ...budget,
         index,
         count: Math.max(1, count),
+        groupId,
         reusePort: count > 1 || reusable,
         graceMs: settings.grace,
         firstPage: series.pages(index)[0] as SharedArrayBuffer,

@@ -116,6 +116,7 @@ describe('CRDs', () => {
         'functionspecs',
         'globalfilters',
         'httpservers',
+        'mqttproxies',
         'pipelines',
         'servicemeshes',
         'serviceregistries',

@@ -56,6 +56,13 @@
 {{- end -}}
 {{- end -}}
 {{- range $ports -}}
+{{- if and .mqttNamespace (not ($.Values.mqtt).enabled) -}}
+{{- include "easegress.refuse" (printf "port %s has an mqttNamespace, but MQTTProxies are not read; set mqtt.enabled=true" .name) -}}
+{{- end -}}
+{{- $ofHttp := omit . "name" "port" "bindPort" "nodePort" "hostPort" "appProtocol" "expose" "mqttNamespace" -}}
+{{- if and .mqttNamespace $ofHttp -}}
+{{- include "easegress.refuse" (printf "port %s is for MQTT and takes its settings from the MQTTProxy; move %s there" .name (keys $ofHttp | sortAlpha | join ", ")) -}}
+{{- end -}}
 {{- if has (int .bindPort) (list (int $proxy.adminPort) (int $proxy.debugPort)) -}}
 {{- include "easegress.refuse" (printf "port %s uses %d, which is also proxy.adminPort or proxy.debugPort; set another bindPort for it" .name (int .bindPort)) -}}
 {{- end -}}
@@ -69,6 +76,8 @@
 {{- range $ports -}}{{- if eq .name $name -}}{{- $found = . -}}{{- end -}}{{- end -}}
 {{- if not $found -}}
 {{- include "easegress.refuse" (printf "ingressPorts.%s is %q, but proxy.ports has no port of this name; add {name: %s, port: %s} or use another name" $use $name $name (ternary "443, https: true" "80" $tls)) -}}
+{{- else if $found.mqttNamespace -}}
+{{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which is for MQTT; use another port" $use $name) -}}
 {{- else if ne ($found.https | default false) $tls -}}
 {{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which has `https: %t`; set `https: %t` for it or use another port" $use $name ($found.https | default false) $tls) -}}
 {{- end -}}

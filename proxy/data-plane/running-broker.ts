@@ -1,0 +1,124 @@
+// One running MQTTProxy: its broker, its store and its pipelines. brokers.ts loads this file when it first needs a broker.
+
+import { isIPv6 } from 'node:net';
+import type { BrokerService } from '#proxy/contract/broker-unit.ts';
+import { createBroker } from '#proxy/mqtt/broker.ts';
+import { defaultBrokerSettings } from '#proxy/mqtt/broker-settings.ts';
+import type { Broker, BrokerSettings, PacketHooks, Verdict } from '#proxy/mqtt/broker-types.ts';
+import { packetHooks } from '#proxy/mqtt/packet-pipelines.ts';
+import { MemoryStore } from '#proxy/mqtt/store/memory-store.ts';
+import type { DropReason, Store, StoreOptions } from '#proxy/mqtt/store/store.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import type { Outbound } from '#proxy/upstream/outbound.ts';
+
+export interface RunningKit {
+  readonly log: Log;
+  readonly outbound: Outbound;
+  readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
+}
+
+type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | undefined };
+
+/** Minimum interval between log lines about errors, which clients may be able to repeat. */
+const quietMs = 10_000;
+
+/** Loads what the service needs. The result starts it, and takes `namespace/name` of the object. */
+export async function starter(service: BrokerService): Promise<(object: string, kit: RunningKit) => RunningBroker> {
+  if (service.redis === undefined) {
+    return (object, kit) => new RunningBroker(object, service, kit, (options) => new MemoryStore(options));
+  }
+  const { openRedisStore } = await import('#proxy/mqtt/redis/redis-store.ts');
+  const { host, port, outside, ...access } = service.redis;
+  const server = { ...access, address: `${isIPv6(host) ? `[${host}]` : host}:${port}` };
+  return (object, kit) => {
+    const outbound = outside === true ? kit.outbound.within([]) : kit.outbound;
+    const open: OpenStore = (options) => openRedisStore({ ...options, server, object, outbound, log: kit.log });
+    return new RunningBroker(object, service, kit, open);
+  };
+}
+
+export class RunningBroker {
+  readonly broker: Broker;
+  readonly store: ReturnType<OpenStore>;
+  /** Whether other proxies use the same store. */
+  readonly shared: boolean;
+  readonly storeDrops: Record<DropReason, number> = { queueFull: 0, expired: 0, tooLarge: 0, sessionEnded: 0 };
+  private readonly object: string;
+  private readonly kit: RunningKit;
+  private readonly redis: BrokerService['redis'];
+  private loggedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(object: string, service: BrokerService, kit: RunningKit, openStore: OpenStore) {
+    this.object = `MQTTProxy ${object}`;
+    this.kit = kit;
+    this.redis = service.redis;
+    this.shared = service.redis !== undefined;
+    this.store = openStore({
+      limits: service.limits,
+      onWill: (message, client) => this.broker.publishWill(message, client),
+      onDrop: (reason, count) => void (this.storeDrops[reason] += count),
+    });
+    this.broker = createBroker({
+      store: this.store,
+      settings: settingsOf(service),
+      hooks: this.hooksOf(service),
+      onError: (error) => this.failed(error),
+    });
+  }
+
+  /** Applies an edit without closing a connection. Returns false if it needs another store, and so a new broker. */
+  update(service: BrokerService): boolean {
+    if (!sameValue(service.redis, this.redis)) return false;
+    this.store.setLimits(service.limits);
+    this.broker.configure(settingsOf(service), this.hooksOf(service));
+    return true;
+  }
+
+  /** Serves no client until the next update. Wills are refused too, because no pipeline could check them. */
+  suspend(): void {
+    this.broker.configure(defaultBrokerSettings, {
+      connect: unavailable,
+      publish: unavailable,
+      subscribe: unavailable,
+    });
+    for (const { clientId } of Array.from(this.broker.clients())) this.broker.disconnect(clientId);
+  }
+
+  /** Never rejects. */
+  async stop(): Promise<void> {
+    for (const part of [this.broker, this.store]) {
+      try {
+        await part[Symbol.asyncDispose]();
+      } catch (error) {
+        this.failed(error);
+      }
+    }
+  }
+
+  private hooksOf({ pipelines }: BrokerService): PacketHooks {
+    const { object, kit } = this;
+    const slots = Object.fromEntries(Object.entries(pipelines).map(([type, unit]) => [type, kit.slot(unit)]));
+    return packetHooks(slots, (fields, message) => kit.log.warn({ object, ...fields }, message));
+  }
+
+  private failed(err: unknown): void {
+    const now = performance.now();
+    if (now - this.loggedAt < quietMs) return;
+    this.loggedAt = now;
+    this.kit.log.warn({ object: this.object, err }, 'an operation of the MQTT broker failed');
+  }
+}
+
+function settingsOf(service: BrokerService): BrokerSettings {
+  const { anonymous, brokerMode, maxConnections, maxPacketBytes, retryIntervalMs } = service;
+  const { connectionLimit, clientPublishLimit } = service;
+  const limits = { maxConnections, maxPacketBytes, connectionLimit, clientPublishLimit };
+  return { ...defaultBrokerSettings, anonymous, brokerMode, retryIntervalMs, ...limits };
+}
+
+function unavailable(): Verdict {
+  return { kind: 'refuse', reason: 'unavailable' };
+}
