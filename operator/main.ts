@@ -32,6 +32,7 @@ import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-f
 import { openFunctions } from './startup/open-functions.ts';
 import { openGateways } from './startup/open-gateways.ts';
 import { openIdentity } from './startup/open-identity.ts';
+import { openMqttApi } from './startup/open-mqtt-api.ts';
 import { openPurges } from './startup/open-purges.ts';
 import { knativeGatewayOf } from './settings/knative.ts';
 import { announcePolicyOf, registryPolicyOf } from './settings/registries.ts';
@@ -96,6 +97,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const { store, compiler: compiled } = control;
   await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });
   openPurges(settings, control, kit);
+  await openMqttApi(settings, control, kit);
   const announcePolicy = announcePolicyOf(registries.policy, settings);
   registerAnnouncementMetrics(metrics, run.use(openAnnouncements(control, kit, announcePolicy)));
   openMonitoring(settings, fleet, parts);

@@ -27,6 +27,8 @@ import { registerEasegressMetrics } from '#proxy/runtime/easegress-metrics.ts';
 import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
 import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
+import { registerBrokerMetrics } from '#proxy/runtime/broker-metrics.ts';
+import { answerAboutBrokers } from '#proxy/runtime/broker-questions.ts';
 import { manageCache } from '#proxy/runtime/cache.ts';
 import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
 import type { RequestHooks } from '#proxy/data-plane/thread.ts';
@@ -113,6 +115,8 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   registerLimitMetrics(metrics, runtime.memory.budgets);
   registerDemandMetrics(metrics, serving.parts);
   answerAboutRequests(runtime, metrics);
+  answerAboutBrokers(runtime);
+  registerBrokerMetrics(metrics, runtime);
   run.use(manageCache(serving, { log, metrics }));
   run.use(manageSharedData(serving, { metrics, admin }));
   run.use(watchDescriptors({ log, clients: serving.clients }));

@@ -273,6 +273,15 @@ webhook:
   # Annotations of the ValidatingWebhookConfiguration.
   annotations: {}
 
+# -- HTTP interface for MQTT (docs/mqtt-api.md) ------------------------------------------------------------------------
+
+mqttApi:
+  # Let services publish messages, and list and end sessions, through the Service <release>-mqtt-api. They send their own
+  # token of the cluster, which must allow them to update the MQTTProxy. The operator needs no further permission.
+  enabled: false
+  # Port of the operator for this interface. It speaks plain HTTP.
+  port: 9093
+
 # -- Web console (docs/console.md) -------------------------------------------------------------------------------------
 
 console:
@@ -597,7 +606,7 @@ networkPolicy:
   enabled: false
   # Peers that may connect to proxy.ports. Empty: all.
   from: []
-  # Peers that may connect to the ports for metrics and health checks, and to the console. Empty: all.
+  # Peers that may connect to the ports for metrics and health checks, to the console and to mqttApi. Empty: all.
   adminFrom: []
 metrics:
   # Create a headless Service `<release>-metrics` for all Pods.

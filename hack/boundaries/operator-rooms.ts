@@ -165,6 +165,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/admission/edit-judge.ts',
       'operator/compile',
       'operator/console/local-guard.ts',
+      'operator/mqtt-api/routes.ts',
       'operator/publish',
       'operator/resources',
       'operator/sources',
@@ -176,6 +177,20 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
     packages: ['fastify', 'zod'],
+  },
+  // The HTTP interface that publishes MQTT messages, and lists and ends sessions.
+  'operator/mqtt-api': {
+    rooms: [
+      'operator/admin-api/route.ts',
+      'operator/admin-api/server.ts',
+      'operator/console/refusal.ts',
+      'operator/console/token-sign-in.ts',
+      'operator/publish',
+      'operator/store',
+      'proxy/mqtt/store/topics.ts',
+      ...contract,
+    ],
+    packages: ['zod'],
   },
   'operator/purge': {
     rooms: [

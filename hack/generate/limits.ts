@@ -42,6 +42,7 @@ import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { accessLogRows } from './access-log-limits.ts';
 import { count, size, time } from './amounts.ts';
 import { consoleRows } from './console-limits.ts';
+import { mqttApiRows } from './mqtt-api-limits.ts';
 import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
@@ -92,6 +93,9 @@ ${table(head, mqttConnectionRows(count, size))}
 ## MQTT sessions
 
 ${table(head, mqttSessionRows(count, size))}
+## HTTP interface for MQTT
+
+${table(head, mqttApiRows(size))}
 ## Console
 
 ${table(head, consoleRows(size))}

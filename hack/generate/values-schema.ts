@@ -101,6 +101,7 @@ const rules: Readonly<Record<string, Json>> = {
   'mesh.sidecar.logLevel': logLevel,
   'mesh.sidecar.extraArgs': texts(),
   'console.port': port,
+  'mqttApi.port': port,
   'operator.replicaCount': count,
   'operator.pushPort': port,
   '*.adminPort': port,

@@ -1,6 +1,7 @@
 // Easegress's admin API: its routes over the control plane of a folder.
 
 import type { CompilerOptions } from '#operator/compile/compile.ts';
+import { mqttRoutes, type MqttApiKit } from '#operator/mqtt-api/routes.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { StatusTable } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
@@ -18,6 +19,7 @@ export interface AdminApiKit {
     readonly store: Store;
     readonly statuses: StatusTable;
     readonly sessions: Sessions;
+    readonly questions: MqttApiKit['questions'];
     readonly loop: { readonly quiet: boolean };
   };
   /** The folder or file with manifests. */
@@ -36,5 +38,6 @@ export function adminRoutes({ control, files, compiling, metrics }: AdminApiKit)
     ...infoRoutes({ proxies: () => sessions.rows(), metrics }),
     ...customDataRoutes(new CustomData(objects)),
     ...wasmRoutes((...question) => sessions.askAll(...question)),
+    ...mqttRoutes(control),
   ];
 }

@@ -22,6 +22,8 @@ export interface Route {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** Below /apis/v2, with parameters as in `/objects/{name}`. */
   readonly path: string;
+  /** It changes no file, so it does not wait for other writes. */
+  readonly isConcurrent?: true;
   readonly handle: (call: Call) => Answer | Promise<Answer>;
 }
 

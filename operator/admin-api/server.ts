@@ -1,9 +1,9 @@
-// The HTTP server of Easegress's admin API. It listens on loopback and refuses requests from web pages. Writes run one at a
-// time, so that each sees the result of the previous one.
+// The HTTP server of Easegress's admin API. Unless it has a guard, it only takes local requests, and none from web pages.
+// Writes run one at a time, so that each sees the result of the previous one.
 
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { whyNotLocal } from '#operator/console/local-guard.ts';
 import { decodeText } from '#operator/sources/text.ts';
 import { maxFileBytes, writeYaml } from '#operator/sources/yaml.ts';
@@ -11,42 +11,61 @@ import type { Log } from '#proxy/process/log.ts';
 import { Newcomers } from '#proxy/process/newcomers.ts';
 import { ApiError, route, type Answer, type Call, type Route } from './route.ts';
 
+/** Runs before the body is read. Rejects with an ApiError, or resolves with whether the caller has proven a right. */
+export type Guard = (request: Pick<Call, 'params' | 'query'> & { readonly authorization: string }) => Promise<boolean>;
+
 export interface ApiServerOptions {
   readonly address: { readonly host: string; readonly port: number };
   readonly routes: readonly Route[];
   /** For the header X-Config-Version. */
-  readonly version: () => number;
+  readonly version?: () => number;
+  readonly guard?: Guard;
+  readonly maxBodyBytes?: number;
   readonly log: Log;
 }
 
 export interface ApiServer extends AsyncDisposable {
   readonly port: number;
+  /** Status → responses. */
+  readonly responses: ReadonlyMap<number, number>;
 }
 
 const prefixes = ['/apis/v1', '/apis/v2'];
-const maxConnections = 256;
+/** Connections that no guard has vouched for, and all of them. */
+const maxConnections = { unverified: 256, all: 1_024 };
 /** Milliseconds. */
 const timeouts = { headersTimeout: 5_000, requestTimeout: 30_000, connectionsCheckingInterval: 1_000 };
 
-export async function startApiServer({ address, routes, version, log }: ApiServerOptions): Promise<ApiServer> {
+export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
+  const { address, routes, version, guard, maxBodyBytes = maxFileBytes, log } = options;
   // Use the default export: a bundled CommonJS package has no other.
   const { default: fastify } = await import('fastify');
   const server = fastify({
     logger: false,
     forceCloseConnections: true,
     http: timeouts,
-    bodyLimit: maxFileBytes,
+    bodyLimit: maxBodyBytes,
     routerOptions: { ignoreTrailingSlash: true, maxParamLength: 1024 },
   });
-  void new Newcomers(server.server, maxConnections);
+  server.server.maxConnections = maxConnections.all;
+  const newcomers = new Newcomers(server.server, maxConnections.unverified);
+  const responses = new Map<number, number>();
   // Scripts send YAML under any type, often curl's default for forms.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
   server.addHook('onRequest', async (request, reply) => {
+    if (guard !== undefined) {
+      const authorization = request.headers.authorization ?? '';
+      if (await guard({ ...targetOf(request), authorization })) newcomers.vouch(request.socket);
+      return;
+    }
     const refusal = whyNotLocal(request.raw);
     if (refusal !== null) await fail(reply, 403, refusal);
   });
-  server.addHook('onSend', async (_request, reply) => void reply.header('x-config-version', String(version())));
+  server.addHook('onSend', async (_request, reply) => {
+    responses.set(reply.statusCode, (responses.get(reply.statusCode) ?? 0) + 1);
+    if (version !== undefined) reply.header('x-config-version', String(version()));
+  });
   server.setNotFoundHandler((request, reply) =>
     fail(reply, 404, `there is no route ${request.method} ${request.url.slice(0, 200)}; GET /apis/v2 lists all routes`),
   );
@@ -62,15 +81,24 @@ export async function startApiServer({ address, routes, version, log }: ApiServe
     lastWrite = result.catch(() => null);
     return result;
   };
-  for (const { method, path, handle } of [listOf(routes), ...routes]) {
+  for (const { method, path, handle, isConcurrent } of [listOf(routes), ...routes]) {
     const handler = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
       const call = callOf(request, reply);
-      return send(await (method === 'GET' ? handle(call) : inTurn(() => handle(call))), request, reply);
+      return send(await (method === 'GET' || isConcurrent ? handle(call) : inTurn(() => handle(call))), request, reply);
     };
     for (const prefix of prefixes) server.route({ method, url: prefix + path.replace(/\{(\w+)\}/g, ':$1'), handler });
   }
-  await server.listen(address);
-  return { port: (server.server.address() as AddressInfo).port, [Symbol.asyncDispose]: () => server.close() };
+  await (address.host === '' ? listenEverywhere(server, address.port) : server.listen(address));
+  return {
+    port: (server.server.address() as AddressInfo).port,
+    responses,
+    [Symbol.asyncDispose]: () => server.close(),
+  };
+}
+
+/** Falls back to IPv4 on a machine without IPv6. */
+function listenEverywhere(server: FastifyInstance, port: number): Promise<string> {
+  return server.listen({ host: '::', port }).catch(() => server.listen({ host: '0.0.0.0', port }));
 }
 
 function listOf(routes: readonly Route[]): Route {
@@ -83,12 +111,14 @@ function callOf(request: FastifyRequest, reply: FastifyReply): Call {
   if (!('text' in decoded)) throw new ApiError(400, `cannot read the body: ${decoded.message}`);
   const left = new AbortController();
   reply.raw.once('close', () => left.abort());
+  return { ...targetOf(request), body: decoded.text, signal: left.signal };
+}
+
+function targetOf(request: FastifyRequest): Pick<Call, 'params' | 'query'> {
   return {
     // The router only yields texts.
     params: request.params as Call['params'],
     query: Object.fromEntries(new URL(request.url, 'http://localhost').searchParams),
-    body: decoded.text,
-    signal: left.signal,
   };
 }
 
@@ -110,5 +140,6 @@ function send(answer: Answer, request: FastifyRequest, reply: FastifyReply): Fas
 }
 
 function fail(reply: FastifyReply, code: number, message: string): FastifyReply {
+  if (code === 401) reply.header('www-authenticate', 'Bearer');
   return reply.code(code).type('application/json').send(JSON.stringify({ code, message }));
 }

@@ -1,4 +1,4 @@
-// What one person may get in a cluster. Only an access review grants anything. To avoid one review per object, it asks for
+// What one person may do in a cluster. Only an access review grants anything. To avoid one review per object, it asks for
 // the whole cluster first, then for a namespace, and for single names only if the person's rules list them. The rules
 // review is only a hint, because it does not know all authorizers.
 
@@ -58,6 +58,12 @@ export class ClusterRights {
     this.known.set(scopes, rights);
     rights.catch(() => this.known.delete(scopes));
     return rights;
+  }
+
+  async mayUpdate({ kind, namespace, name }: ObjectRef): Promise<boolean> {
+    const known = resourceKindsByName.get(kind);
+    if (known === undefined) return false;
+    return this.allows({ verb: 'update', group: known.group, resource: known.plural, namespace, name });
   }
 
   private async collect(scopes: Scopes): Promise<Rights> {
@@ -120,8 +126,11 @@ export class ClusterRights {
     return names;
   }
 
-  private async may(resource: Resource, namespace: string, name = ''): Promise<boolean> {
-    const resourceAttributes = { verb: 'get', ...resource, namespace, name };
+  private may(resource: Resource, namespace: string, name = ''): Promise<boolean> {
+    return this.allows({ verb: 'get', ...resource, namespace, name });
+  }
+
+  private async allows(resourceAttributes: object): Promise<boolean> {
     return accessAnswer.parse(await this.ask('SelfSubjectAccessReview', { resourceAttributes })).status.allowed;
   }
 

@@ -12,6 +12,8 @@ import { Refusal } from './refusal.ts';
 import { Turns } from './turns.ts';
 import type { SignIn, Viewer } from './viewer.ts';
 
+type Caller = Viewer & Pick<ClusterRights, 'mayUpdate'>;
+
 /** How long a revoked token or permission can still work. */
 const rememberMs = 30_000;
 const maxViewers = 512;
@@ -23,8 +25,8 @@ export class TokenSignIn implements SignIn, Disposable {
   readonly method = 'token';
   private readonly client: ApiClient;
   private readonly proxyNamespace: string;
-  private readonly viewers = new LRUCache<string, Viewer>({ max: maxViewers, ttl: rememberMs, ttlAutopurge: true });
-  private readonly checking = new Map<string, Promise<Viewer | null>>();
+  private readonly viewers = new LRUCache<string, Caller>({ max: maxViewers, ttl: rememberMs, ttlAutopurge: true });
+  private readonly checking = new Map<string, Promise<Caller | null>>();
   // Unknown tokens have their own queue, so that they cannot delay the reviews of known ones.
   private readonly signIns = new Turns(4, consoleLimits.waitingTokens);
   private readonly reviews = new Turns(16, 8 * maxViewers);
@@ -46,7 +48,7 @@ export class TokenSignIn implements SignIn, Disposable {
     throw new Refusal(401, 'This console has no links. Enter a token of the cluster, or run `easegress console`.');
   }
 
-  viewerOf(token: string): Promise<Viewer | null> {
+  viewerOf(token: string): Promise<Caller | null> {
     const key = sha256Hex(token);
     const known = this.viewers.get(key);
     if (known !== undefined) return Promise.resolve(known);
@@ -60,15 +62,16 @@ export class TokenSignIn implements SignIn, Disposable {
     this.client[Symbol.dispose]();
   }
 
-  private async check(token: string, key: string): Promise<Viewer | null> {
+  private async check(token: string, key: string): Promise<Caller | null> {
     try {
       const answer = await this.signIns.run(() => this.ask(token, 'authentication.k8s.io', 'SelfSubjectReview'));
       const review: Review = (kind, spec) =>
         this.reviews.run(() => this.ask(token, 'authorization.k8s.io', kind, spec));
       const rights = new ClusterRights(review, this.proxyNamespace);
-      const viewer: Viewer = {
+      const viewer: Caller = {
         name: identity.parse(answer).status.userInfo.username,
         rights: (scopes) => rights.of(scopes),
+        mayUpdate: (object) => rights.mayUpdate(object),
       };
       this.viewers.set(key, viewer);
       return viewer;

@@ -14,7 +14,7 @@ export class Turns {
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.free > 0) this.free--;
     else if (this.waiting.length < this.maxWaiting) await new Promise<void>((resolve) => this.waiting.push(resolve));
-    else throw new Refusal(429, 'The console is busy. Try again in a moment.');
+    else throw new Refusal(429, 'The operator is busy. Try again in a moment.');
     try {
       return await task();
     } finally {

@@ -1,5 +1,5 @@
 // Asks every proxy of the fleet a question, and says who did not answer. Nothing is collected while nobody asks. Callers
-// with the same question and input share one result for a second, so only questions without side effects belong here.
+// with the same question and input share one result for a second, so questions with side effects use `askSome`.
 //
 //   askFleet ─┬─▶ proxies of this replica
 //             └─▶ other replicas (operator/peers/question-client.ts) ─▶ their proxies
@@ -94,6 +94,17 @@ export class FleetQuestions {
   /** Asks only the proxies of this replica, and shares nothing. */
   readonly askOwn: AskFleet = async (question, input) =>
     joinAnswers(await Promise.all(this.sessions.opened().map((session) => this.askOne(session, question, input))));
+
+  /**
+   * For questions with side effects: shares nothing, and asks only the chosen proxies of this replica. If one belongs to
+   * another replica, all proxies of the others are asked, so the input has to say who is meant.
+   */
+  async askSome(chosen: readonly FleetProxy[], question: string, input: unknown): Promise<FleetAnswers> {
+    const own = this.sessions.opened().filter(({ id }) => chosen.some(({ session }) => session === id));
+    const asked = own.map((session) => this.askOne(session, question, input));
+    if (this.others !== null && chosen.some(({ replica }) => replica !== '')) asked.push(this.others(question, input));
+    return joinAnswers(await Promise.all(asked));
+  }
 
   private async askAll(question: string, input: unknown): Promise<FleetAnswers> {
     this.counts.asked++;

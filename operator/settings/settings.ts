@@ -13,6 +13,7 @@ import { ingressFields } from './ingress.ts';
 import { injectionFault, injectionFields } from './injection.ts';
 import { knativeFault } from './knative.ts';
 import { meshIdentityFields } from './mesh-identity.ts';
+import { mqttApiFault, mqttApiFields } from './mqtt-api.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
 import { registryFields } from './registries.ts';
@@ -75,6 +76,7 @@ export const operatorSettingsSchema = z
     debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
     ...consoleFields,
     ...adminApiFields,
+    ...mqttApiFields,
     ...referenceFields,
     ...registryFields,
     ...tenancyFields,
@@ -96,6 +98,7 @@ export const operatorSettingsSchema = z
       sourceFault(settings) ??
       consoleFault(settings) ??
       adminApiFault(settings) ??
+      mqttApiFault(settings) ??
       ingressPortFault(settings) ??
       privatePortFault(settings) ??
       knativeFault(settings) ??

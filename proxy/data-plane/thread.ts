@@ -2,6 +2,7 @@
 // thread-entry.ts when running from sources, and by the entry point of the command in a bundle.
 
 import { parentPort, workerData } from 'node:worker_threads';
+import { mostUrgent } from '#proxy/contract/live-state.ts';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import type { CacheMemory } from '#proxy/cache/memory.ts';
 import { CacheStore } from '#proxy/cache/store.ts';
@@ -25,6 +26,8 @@ import { IdleConnections } from '#proxy/upstream/idle.ts';
 import { MeshClient } from '#proxy/upstream/mesh-client.ts';
 import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
+import { brokerAnswers } from './broker-answers.ts';
+import { BrokerReader } from './broker-figures.ts';
 import { createDataPlane } from './data-plane.ts';
 import { type AccessLogStart, openAccessLog } from './open-access-log.ts';
 import { createObserver } from '#proxy/records/observer.ts';
@@ -213,6 +216,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       timer: runLater,
     },
   });
+  const brokers = new BrokerReader(plane.brokers.running, processNow);
   return {
     ...bound(plane),
     tickets: (secret) => tls.takeSecret(secret),
@@ -223,7 +227,13 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       trimHeap();
     },
     takeTable: (id, table) => tables.take(id, table),
-    answers: { ...requests.answers, traffic: figures.answer },
+    states: () => mostUrgent([...plane.states(), ...brokers.states()]),
+    answers: {
+      ...requests.answers,
+      ...brokerAnswers(plane.brokers.running),
+      mqttFigures: () => brokers.figures(),
+      traffic: figures.answer,
+    },
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);

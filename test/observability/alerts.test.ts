@@ -28,6 +28,15 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_upstream_failures_total{upstream="a",reason="UpstreamTimeout"}': ['0+6', '0+4'],
   },
   EasegressBreakerOpen: { 'easegress_upstream_breaker_state{upstream="a"}': flag },
+  EasegressMqttStoreDown: { 'easegress_mqtt_store_up{mqttproxy="a"}': ['0+0', '1+0'] },
+  EasegressMqttRefusing: {
+    'easegress_mqtt_messages_received_total{mqttproxy="a",qos="1"}': '0+100',
+    'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="refused"}': ['0+6', '0+4'],
+  },
+  EasegressMqttDropping: {
+    'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="queueFull"}': ['0+1', '9+0'],
+    'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="expired"}': '0+1',
+  },
   EasegressCertificateExpiring: { 'easegress_certificate_expiry_seconds{certificate="a"}': ['600000-60', '700000-60'] },
   EasegressDown: {
     'up{instance="a"}': ['0+0', '1+0'],

@@ -83,6 +83,9 @@ spec:
     {{- end }}
     - ports:
         - { port: {{ .Values.operator.adminPort }}, protocol: TCP }
+        {{- if (.Values.mqttApi).enabled }}
+        - { port: {{ .Values.mqttApi.port | default 9093 }}, protocol: TCP }
+        {{- end }}
         {{- if (.Values.console).enabled }}
         - { port: {{ .Values.console.port | default 9092 }}, protocol: TCP }
         {{- end }}

@@ -160,6 +160,8 @@ export interface Store extends AsyncDisposable {
   list(query: SessionQuery): Answer<{ readonly total: number; readonly sessions: readonly SessionSummary[] }>;
   /** Ends the connection and discards the session. False if there is none. */
   end(clientId: string): Answer<boolean>;
+  /** Why a shared store cannot be reached at present. */
+  readonly fault?: string | undefined;
   /** A shared store returns the last figures that it knows. */
   figures(): StoreFigures;
   /** Lower limits discard nothing that is already stored. */

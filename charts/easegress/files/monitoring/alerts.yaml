@@ -30,6 +30,27 @@ groups:
         annotations:
           summary: "A circuit breaker does not close again."
           description: "{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers."
+      - alert: EasegressMqttStoreDown
+        expr: count by (namespace, job, mqttproxy) (easegress_mqtt_store_up{namespace="NAMESPACE"} == 0)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Proxies cannot reach the store of an MQTTProxy, so they cannot serve its clients."
+          description: "{{ $value }} proxies cannot reach the store of {{ $labels.mqttproxy }}. easegress status --debug says why."
+      - alert: EasegressMqttRefusing
+        expr: sum by (namespace, job, mqttproxy) (rate(easegress_mqtt_messages_dropped_total{namespace="NAMESPACE",reason="refused"}[5m])) / (sum by (namespace, job, mqttproxy) (rate(easegress_mqtt_messages_received_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "An MQTTProxy refuses more than 5 % of the messages of its clients."
+          description: "{{ $labels.mqttproxy }} refuses {{ $value | humanizePercentage }} of its messages. Check its Publish pipeline, and look for sessions with a full queue."
+      - alert: EasegressMqttDropping
+        expr: sum by (namespace, job, mqttproxy, reason) (rate(easegress_mqtt_messages_dropped_total{namespace="NAMESPACE",reason=~"queueFull|tooLarge"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Subscribers of an MQTTProxy keep missing messages."
+          description: "{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). List its sessions to find the subscribers that are behind."
       - alert: EasegressCertificateExpiring
         expr: min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{namespace="NAMESPACE"}) < 7 * 86400
         for: 15m

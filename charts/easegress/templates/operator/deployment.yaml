@@ -87,6 +87,9 @@ spec:
             {{- if include "easegress.injection" . }}
             - {{ printf "--mesh-sidecar=%s" (include "easegress.sidecar" . | replace "$" "\\u0024") | quote }}
             {{- end }}
+            {{- if (.Values.mqttApi).enabled }}
+            - --mqtt-api=:{{ .Values.mqttApi.port | default 9093 }}
+            {{- end }}
             {{- if (.Values.console).enabled }}
             - --console=:{{ .Values.console.port | default 9092 }}
             {{- end }}
@@ -171,6 +174,9 @@ spec:
             - { name: admin, containerPort: {{ .Values.operator.adminPort }} }
             {{- if include "easegress.webhook" . }}
             - { name: webhook, containerPort: {{ .Values.webhook.port }} }
+            {{- end }}
+            {{- if (.Values.mqttApi).enabled }}
+            - { name: mqtt-api, containerPort: {{ .Values.mqttApi.port | default 9093 }} }
             {{- end }}
             {{- if (.Values.console).enabled }}
             - { name: console, containerPort: {{ .Values.console.port | default 9092 }} }
