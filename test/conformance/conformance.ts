@@ -12,6 +12,7 @@ import { h2spec, h2specTls } from './h2spec/run.ts';
 import { http, httpJudges } from './http/run.ts';
 import { http2Client } from './http2-client/run.ts';
 import { fails, line, type Suite } from './suite.ts';
+import { mqtt, mqttReference, mqttShared } from './mqtt/run.ts';
 import { nginx } from './nginx/run.ts';
 import { promtool } from './promtool/run.ts';
 import { slowhttptest } from './slowhttptest/run.ts';
@@ -33,6 +34,9 @@ const suites: readonly Suite[] = [
   wycheproof,
   cacheTests,
   nginx,
+  mqtt,
+  mqttShared,
+  mqttReference,
   abuse,
 ];
 

@@ -1,6 +1,6 @@
 // `npm run fuzz -- --seconds N` (or --minutes N) replays earlier failures from cases/, splits every valid message at
-// every byte, tries endless inputs, and then fuzzes both protocols until the time is up. New failures are saved in
-// cases/ and make it exit with 1.
+// every byte, tries endless inputs, and then fuzzes HTTP/1.1, HTTP/2 and MQTT until the time is up. Failures make it
+// exit with 1; those of HTTP/1.1 are saved in cases/.
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -10,6 +10,7 @@ import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { checkEndless } from './endless.ts';
 import { tryHttp2 } from './http2.ts';
 import { checkCuts, checkWithNode, drawInput, type Input, validInputs } from './http1.ts';
+import { tryMqtt } from './mqtt.ts';
 
 const folder = path.join(import.meta.dirname, 'cases');
 /** More failures would drown out the first ones. */
@@ -37,6 +38,7 @@ let tried = 0;
 let accepted = 0;
 let early = 0;
 let frames = 0;
+let mqttInputs = 0;
 while (performance.now() - begun < seconds * 1000 && findings.length < maxFindings) {
   for (let i = 0; i < 50; i++) {
     const wrong = await tryHttp2(draw);
@@ -48,6 +50,11 @@ while (performance.now() - begun < seconds * 1000 && findings.length < maxFindin
     tried++;
     if (await look(input, checkCuts(input, draw), `input ${tried} of seed ${seed}`)) accepted++;
   }
+  for (let i = 0; i < 50; i++) {
+    const wrong = await tryMqtt(draw);
+    mqttInputs++;
+    if (wrong !== '') findings.push(`MQTT conversation ${mqttInputs} of seed ${seed}: ${wrong}`);
+  }
   if (early === 0 && performance.now() - begun > seconds * 200) early = memory();
 }
 const growth = early === 0 ? 1 : memory() / early;
@@ -55,7 +62,7 @@ if (growth > maxGrowth) findings.push(`memory grew to ${growth.toFixed(2)} times
 
 for (const finding of findings) console.log(finding);
 console.log(
-  `http1: ${tried} inputs, ${accepted} with a message; http2: ${frames} conversations; ${findings.length} findings, memory × ${growth.toFixed(2)}`,
+  `http1: ${tried} inputs, ${accepted} with a message; http2: ${frames} conversations; mqtt: ${mqttInputs} conversations; ${findings.length} findings, memory × ${growth.toFixed(2)}`,
 );
 process.exit(findings.length === 0 ? 0 : 1);
 
