@@ -366,7 +366,7 @@ class MainRuntime implements Runtime {
     const unit = readUnit(wire);
     if (isRejection(unit) || unit.kind !== 'listener') return;
     this.open.add(wire.name);
-    const scheme = unit.content.tls === undefined ? 'http' : 'https';
+    const scheme = `${unit.content.mqtt === undefined ? 'http' : 'mqtt'}${unit.content.tls === undefined ? '' : 's'}`;
     const url = `${scheme}://${addressText(address.host === '' ? 'localhost' : address.host, address.port)}/`;
     this.kit.log.info({ address: addressText(address.host, address.port), url }, 'listening');
   }

@@ -1,0 +1,27 @@
+// MQTT in the chart: off by default, and its ports reach the Service and the operator.
+
+import { describe, expect, it } from 'vitest';
+import { render, renderText } from '#test/support/chart.ts';
+
+const http = [
+  { name: 'http', port: 80 },
+  { name: 'https', port: 443, https: true },
+];
+const mqtt = { name: 'mqtt', port: 1883, mqttNamespace: 'iot' };
+
+describe('MQTT', () => {
+  it('brings its flag, rights and port when it is enabled', async () => {
+    const values = { mqtt: { enabled: true }, proxy: { ports: [...http, mqtt] } };
+    const [off, on] = await Promise.all([renderText({}), renderText(values)]);
+    for (const text of ['--mqtt=true', 'mqttproxies/status', 'targetPort: mqtt', 'mqttNamespace']) {
+      expect([text, off.includes(text), on.includes(text)]).toEqual([text, false, true]);
+    }
+  });
+
+  it.each([
+    [false, mqtt, 'set mqtt.enabled=true'],
+    [true, { ...mqtt, https: true }, 'move https there'],
+  ])('refuses a port that would not work', async (enabled, port, remedy) => {
+    await expect(render({ mqtt: { enabled }, proxy: { ports: [...http, port] } })).rejects.toThrow(remedy);
+  });
+});
