@@ -163,6 +163,16 @@ function switchesOf(path: string): Json[] {
 
 const base = { crds: { install: false } };
 
+/** Most keys are compared with the same rendering. */
+const renderings = new Map<string, Promise<string>>();
+
+function renderOnce(given: Json, release: { tests: boolean }): Promise<string> {
+  const key = JSON.stringify([given, release]);
+  const text = renderings.get(key) ?? renderText(given, release);
+  renderings.set(key, text);
+  return text;
+}
+
 describe('values.yaml', () => {
   const leaves = leavesOf(values);
 
@@ -183,7 +193,7 @@ describe('values.yaml', () => {
       return;
     }
     const release = { tests: path.startsWith('test.') };
-    const [one, other] = await Promise.all([renderText(before, release), renderText(after, release)]);
+    const [one, other] = await Promise.all([renderOnce(before, release), renderText(after, release)]);
     expect(one === other).toBe(false);
   });
 });
