@@ -100,7 +100,12 @@ export class Link {
     clearInterval(this.#timer);
     const timeout = setTimeout(() => this.#fail(new Error('the server did not answer')), REPLY_TIMEOUT_MS);
     // If this fails, the lease expires instead.
-    if (this.#digest !== '') await this.run('leave', {}).catch(() => {});
+    if (this.#digest !== '') {
+      // The reply to a batch that is under way may cause further operations, which need the lease.
+      await this.run('wait', {})
+        .then(() => this.run('leave', {}))
+        .catch(() => {});
+    }
     clearTimeout(timeout);
     this.#fail(new Error('the store is closed'));
   }

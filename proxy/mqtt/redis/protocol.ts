@@ -31,6 +31,8 @@ export interface Results {
     readonly sessions?: readonly (Omit<SessionSummary, 'subscriptions'> & Partial<SessionSummary>)[];
   };
   readonly tick: { readonly unfinished: boolean; readonly outOfMemory: boolean; readonly figures: StoreFigures };
+  readonly returnWill: false;
+  readonly wait: false;
   readonly retire: false;
   readonly leave: false;
 }
@@ -61,6 +63,7 @@ export type StoreEvent =
       readonly clientId: string;
       readonly username?: string;
       readonly address?: string;
+      readonly commonName?: string;
       readonly expirySeconds?: number;
     };
 

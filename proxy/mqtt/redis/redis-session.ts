@@ -22,6 +22,8 @@ const DELIVERY_BYTES = 256;
 
 /** What the sessions of one store share. */
 export interface SessionHome {
+  /** What all sessions hold for sockets that could not take it yet. */
+  unsentBytes: number;
   readonly limits: () => StoreLimits;
   readonly onDrop: StoreOptions['onDrop'];
   readonly forget: (connection: number) => void;
@@ -70,11 +72,13 @@ export class RedisSession implements Session {
   }
 
   take(item: Delivery | number): void {
-    if (typeof item !== 'number' && item.qos === 0 && this.#unsentBytes > MAX_UNSENT_BYTES) {
-      return this.#at.home.onDrop('queueFull', 1);
+    const { home } = this.#at;
+    if (idOf(item) === 0 && this.#unsentBytes > 0) {
+      const isFull = this.#unsentBytes > MAX_UNSENT_BYTES || home.unsentBytes > home.limits().maxSessionBytes;
+      if (isFull) return home.onDrop('queueFull', 1);
     }
     this.#unsent.push(item);
-    this.#unsentBytes += sizeOf(item);
+    this.#countUnsent(sizeOf(item));
     this.#flush();
   }
 
@@ -140,7 +144,7 @@ export class RedisSession implements Session {
       // After a reconnect a client may acknowledge a message that has not been repeated yet.
       const at = this.#unsent.findIndex((item) => packetId > 0 && idOf(item) === packetId);
       if (at < 0) return;
-      for (const item of this.#unsent.splice(at, 1)) this.#unsentBytes -= sizeOf(item);
+      for (const item of this.#unsent.splice(at, 1)) this.#countUnsent(-sizeOf(item));
     }
     this.#settle(packetId);
     this.#flush();
@@ -153,7 +157,7 @@ export class RedisSession implements Session {
     const item = this.#unsent[at];
     if (typeof item === 'object' && item.qos === 2 && item.dup) {
       this.#unsent.splice(at, 1);
-      this.#unsentBytes -= sizeOf(item);
+      this.#countUnsent(-sizeOf(item));
       (this.#unacknowledged ??= new Set()).add(packetId);
     }
     return this.#run('received', { packetId });
@@ -174,8 +178,14 @@ export class RedisSession implements Session {
     if (this.#state === 'ended') return false;
     this.#state = 'ended';
     this.#unsent.length = 0;
+    this.#countUnsent(-this.#unsentBytes);
     this.#at.home.forget(this.#at.origin.connection);
     return true;
+  }
+
+  #countUnsent(bytes: number): void {
+    this.#unsentBytes += bytes;
+    this.#at.home.unsentBytes += bytes;
   }
 
   #settle(packetId: number): void {
@@ -193,7 +203,7 @@ export class RedisSession implements Session {
       const needsQuota = typeof item !== 'number' && item.qos > 0;
       if (needsQuota && (this.#unacknowledged?.size ?? 0) >= receiveMaximum) return;
       this.#unsent.shift();
-      this.#unsentBytes -= sizeOf(item);
+      this.#countUnsent(-sizeOf(item));
       this.#send(item);
     }
   }

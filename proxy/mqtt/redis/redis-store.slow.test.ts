@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DEFAULT_STORE_LIMITS } from '../store/store.ts';
 import { openRedisStore, type RedisStoreOptions } from './redis-store.ts';
@@ -114,6 +115,32 @@ describe('two proxies', () => {
     expect(await other.list({ offset: 0, limit: 9 })).toMatchObject({ sessions: [{ connected: false }] });
     await expect.poll(() => device.ended).toBe('unavailable');
     expect(cut.fault).toContain('no answer within 5 s');
+  });
+
+  it('a proxy that shuts down leaves its wills to the other, with the name in the certificate', async () => {
+    const leaving = proxy();
+    const device = await StoreClient.open(leaving, 'device', { will: { ...will, commonName: 'lamp' } });
+    device.session.close({ publishWill: true });
+    // The batch with the close is under way now.
+    await setImmediate();
+    await leaving[Symbol.asyncDispose]();
+    const owners: unknown[] = [];
+    proxy({ onWill: (_will, owner) => void owners.push(owner) });
+    await expect.poll(() => owners).toEqual([{ clientId: 'device', commonName: 'lamp' }]);
+    expect(leaving.wills).toEqual([]);
+  });
+
+  it('a proxy holds a bounded amount of QoS 0 messages for clients that do not read', async () => {
+    let dropped = 0;
+    const limits = { ...DEFAULT_STORE_LIMITS, maxSessionBytes: 25_000 };
+    const store = proxy({ limits, onDrop: (_reason, count) => void (dropped += count) });
+    const [deaf, reader] = [await StoreClient.open(store, 'deaf'), await StoreClient.open(store, 'reader')];
+    for (const client of [deaf, reader]) await client.subscribe('t');
+    deaf.writable = false;
+    for (const text of '12345') await store.publish(message('t', text.repeat(10_000), { qos: 0 }));
+    deaf.writable = true;
+    deaf.session.resume();
+    expect([deaf.deliveries.length, dropped, reader.deliveries.length]).toEqual([3, 2, 5]);
   });
 
   it('objects in one server share nothing', async () => {

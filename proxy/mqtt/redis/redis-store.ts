@@ -18,7 +18,7 @@ import type {
 } from '../store/store.ts';
 import type { Policy, RedisServer } from './client.ts';
 import { Link } from './link.ts';
-import { encodeMessage, type Outcome, type Parcel, type Results, routingOf } from './protocol.ts';
+import { encodeMessage, type Outcome, type Parcel, type Results, routingOf, type StoreEvent } from './protocol.ts';
 import { RedisSession, type SessionHome } from './redis-session.ts';
 import type { Log } from '#proxy/process/log.ts';
 
@@ -40,7 +40,7 @@ export function openRedisStore(options: RedisStoreOptions): RedisStore {
   return new RedisStore(options);
 }
 
-export class RedisStore implements Store {
+class RedisStore implements Store {
   /** Why the server cannot be used. Undefined while it can, and during the first attempt to connect. */
   fault: string | undefined;
   readonly #options: RedisStoreOptions;
@@ -68,6 +68,7 @@ export class RedisStore implements Store {
     this.#options = options;
     this.#limits = finite(options.limits);
     this.#home = {
+      unsentBytes: 0,
       limits: () => this.#limits,
       onDrop: options.onDrop,
       forget: (connection) => void this.#sessions.delete(connection),
@@ -86,10 +87,13 @@ export class RedisStore implements Store {
     // The reply may already bring messages for it.
     this.#sessions.set(connection, session);
     const wish = { clientId, connection, username, address, cleanStart, receiveMaximum, expirySeconds };
-    const timing = will && { delaySeconds: will.delaySeconds, expirySeconds: will.expirySeconds };
     let result: Results['open'] | false = false;
     try {
-      result = await link.run('open', { ...wish, will: timing }, will && encodeMessage(will.message));
+      result = await link.run(
+        'open',
+        { ...wish, will: will && { ...will, message: undefined } },
+        will && encodeMessage(will.message),
+      );
     } finally {
       if (result === false) this.#sessions.delete(connection);
     }
@@ -157,16 +161,25 @@ export class RedisStore implements Store {
       else {
         const message = messages[event.body];
         if (message === undefined) throw new Error('an event names a message that is missing');
-        if (event.kind === 'will') {
-          const { clientId, username, address, expirySeconds } = event;
-          const expiresAt = expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000;
-          this.#options.onWill({ ...message, expiresAt }, { clientId, username, address });
-        } else {
+        if (event.kind === 'will') this.#willIsDue(event, message);
+        else {
           const { qos, packetId, identifiers, retain = false, dup = false } = event;
           this.#sessions.get(event.connection)?.take({ message, qos, retain, packetId, dup, identifiers });
         }
       }
     }
+  }
+
+  #willIsDue(event: Extract<StoreEvent, { kind: 'will' }>, message: Message): void {
+    const { clientId, username, address, commonName, expirySeconds } = event;
+    const client = { clientId, username, address, commonName };
+    if (this.#closed) {
+      // The broker is gone, so another proxy has to publish it. A failure here has no remedy.
+      this.#link.run('returnWill', { will: { ...client, expirySeconds } }, encodeMessage(message)).catch(() => {});
+      return;
+    }
+    const expiresAt = expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000;
+    this.#options.onWill({ ...message, expiresAt }, client);
   }
 
   #count(drops: Outcome['drops']): void {

@@ -117,6 +117,13 @@ function run.tick()
   }
 end
 
+function run.returnWill(wish)
+  wish.will.message = newMessage(ARGV[wish.body])
+  refer(wish.will.message, 1)
+  call('LPUSH', 'due-wills', cjson.encode(wish.will))
+end
+
+function run.wait() end
 function run.retire(wish) call('ZADD', 'nodes', 'XX', 0, wish.node) end
 function run.leave() removeNode(me) end
 
