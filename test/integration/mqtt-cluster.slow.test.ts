@@ -1,6 +1,6 @@
 // Two gateways with one Valkey, and the first is killed while clients of both publish and receive.
 
-import { connect, type IClientOptions, type MqttClient } from 'mqtt';
+import { connect, ErrorWithReasonCode, type IClientOptions, type MqttClient } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway-process.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -48,7 +48,10 @@ async function publishAll(client: MqttClient, qos: 1 | 2, acknowledged: string[]
   const lane = async (): Promise<void> => {
     while (next < messages) {
       const text = `${qos} ${client.options.clientId} ${next++}`;
-      await client.publishAsync(`load/${qos}`, text, { qos });
+      await client.publishAsync(`load/${qos}`, text, { qos }).catch((error: unknown) => {
+        // "Packet Identifier not found" may answer a repeated PUBREL, and is no error after a reconnect (3.7.2.1).
+        if (!(error instanceof ErrorWithReasonCode && error.code === 0x92)) throw error;
+      });
       acknowledged.push(text);
     }
   };
