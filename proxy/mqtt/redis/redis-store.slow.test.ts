@@ -172,6 +172,20 @@ describe('stored data', () => {
     expect(reader.texts).toEqual(topics.toSorted());
   });
 
+  it('a message in many queues counts once, and a backlog leaves room for clients that keep up', async () => {
+    const store = proxy({ limits: { ...DEFAULT_STORE_LIMITS, maxSessionBytes: 100_000 } });
+    for (const clientId of 'abcde') {
+      const absent = await StoreClient.open(store, clientId);
+      await absent.subscribe('backlog');
+      absent.session.close({ publishWill: false });
+    }
+    const live = await StoreClient.open(store, 'live');
+    await live.subscribe('live');
+    const publish = (topic: string) => store.publish(message(topic, 'x'.repeat(20_000)));
+    const results = await Promise.all(['backlog', 'backlog', 'backlog', 'backlog', 'live', 'live'].map(publish));
+    expect(results).toEqual(['accepted', 'accepted', 'accepted', 'quotaExceeded', 'accepted', 'quotaExceeded']);
+  });
+
   it('only the counters remain when sessions and retained messages are gone', async () => {
     const store = proxy();
     const device = await StoreClient.open(store, 'device', { will, receiveMaximum: 1 });
@@ -181,7 +195,14 @@ describe('stored data', () => {
     await store.end('device');
     await store[Symbol.asyncDispose]();
     expect(await valkey.command('KEYS', key('*'))).toEqual([key('state')]);
-    const counters = ['subscriptions', 'queuedMessages', 'queuedBytes', 'otherBytes', 'retainedBytes'];
+    const counters = [
+      'subscriptions',
+      'queuedMessages',
+      'messageBytes',
+      'retainedBytes',
+      'willBytes',
+      'subscriptionBytes',
+    ];
     expect(await valkey.command('HMGET', key('state'), ...counters)).toEqual(counters.map(() => '0'));
   });
 
@@ -190,7 +211,7 @@ describe('stored data', () => {
     const counts = { count: 1, bytes: 43, inflight: 0, inflightBytes: 0, packetId: 0, sent: 0, subscriptions: 1 };
     const session = { id: 'old', expirySeconds: 60, expiresAt: Date.now() + 60_000, receiveMaximum: 9, ...counts };
     const options = JSON.stringify({ filter: 't', qos: 1, noLocal: false, retainAsPublished: false });
-    await valkey.command('HSET', key('state'), 'format', 1, 'sequence', 1, 'queuedMessages', 1, 'queuedBytes', 43);
+    await valkey.command('HSET', key('state'), 'format', 1, 'sequence', 1, 'queuedMessages', 1, 'messageBytes', 43);
     await valkey.command('SET', key('session:old'), JSON.stringify(session));
     await valkey.command('RPUSH', key('queue:old'), JSON.stringify(entry));
     await valkey.command('HSET', key('messages'), 1, '{"topic":"t","qos":1,"retain":false}\nstored');

@@ -4,13 +4,14 @@
 export const queues = /* lua */ `
 -- These bound what a proxy holds for a client that does not read.
 local MAX_INFLIGHT, MAX_INFLIGHT_BYTES = 1000, 1024 * 1024
+-- A connected client that is further behind has a backlog.
+local BACKLOG_BYTES = 256 * 1024
 
 local function isExpired(entry) return entry.expiresAt and entry.expiresAt <= now end
 
 local function charge(session, entry, sign)
   session.count, session.bytes = session.count + sign, session.bytes + sign * entry.size
   add('queuedMessages', sign)
-  add('queuedBytes', sign * entry.size)
   refer(entry.message, sign)
 end
 
@@ -73,17 +74,25 @@ local function inflightOf(session)
   return entries
 end
 
-local function isFull(session, size)
+local function exceedsQueue(session, size)
   return session.count >= limits.maxQueuedMessages or (session.count > 0 and session.bytes + size > limits.maxQueuedBytes)
+end
+
+local function isFull(session, size)
+  local hasBacklog = not session.node or session.bytes + session.count * ENTRY_BYTES > BACKLOG_BYTES
+  return exceedsQueue(session, size) or (hasBacklog and not hasRoom(size, BACKLOG_SHARE))
 end
 
 -- Removes expired messages from the head of a full queue, and with 'evict' any others. Returns whether there is room.
 local function makeRoom(session, size, evict)
-  while isFull(session, size) do
+  local freed = 0
+  -- When the store as a whole is short of room, a queue gives up no more than it is about to get.
+  while exceedsQueue(session, size) or (freed < size and isFull(session, size)) do
     local text = call('LINDEX', 'queue:' .. session.id, 0)
     local entry = text and cjson.decode(text)
     if not entry or not (evict or isExpired(entry)) then return false end
     call('LPOP', 'queue:' .. session.id)
+    freed = freed + entry.size
     charge(session, entry, -1)
     drop(isExpired(entry) and 'expired' or 'queueFull')
   end

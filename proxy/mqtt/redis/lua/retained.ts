@@ -68,7 +68,7 @@ local function sendRetained(session, page)
     if entry and entry.message <= page.sequence and not isExpired(entry) then
       entry.qos, entry.retain = math.min(entry.qos, options.qos), true
       entry.identifiers = options.identifier and { options.identifier }
-      if entry.qos > 0 and (session.count > session.inflight or isFull(session, entry.size)) then
+      if entry.qos > 0 and (session.count > session.inflight or exceedsQueue(session, entry.size)) then
         return { after = after, blocked = true }
       end
       deliver(session, entry)

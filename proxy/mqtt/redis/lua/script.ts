@@ -15,7 +15,7 @@ local function admits(message, targets)
   for _, target in ipairs(targets) do
     if target.qos > 0 then
       if makeRoom(target.session, message.size, evict) then
-        bytes = bytes + message.size
+        bytes = bytes + ENTRY_BYTES
       elseif evict or target.session.expirySeconds == 0 then
         target.overflows = true
       else
@@ -23,7 +23,7 @@ local function admits(message, targets)
       end
     end
   end
-  return bytes == 0 or hasRoom(bytes)
+  return bytes == 0 or (not outOfMemory and hasRoom(bytes + message.size, 1))
 end
 
 local function publish(message, publisher)
@@ -111,7 +111,7 @@ function run.tick()
     outOfMemory = outOfMemory,
     figures = {
       sessions = call('ZCARD', 'sessions'), subscriptions = totals.subscriptions,
-      queuedMessages = totals.queuedMessages, queuedBytes = totals.queuedBytes,
+      queuedMessages = totals.queuedMessages, queuedBytes = queuedBytes(),
       retainedMessages = call('HLEN', 'retained'), retainedBytes = totals.retainedBytes,
     },
   }

@@ -6,7 +6,7 @@ local function takeWill(session)
   if not will then return end
   session.will = nil
   call('ZREM', 'will-times', session.id)
-  add('otherBytes', -will.size)
+  add('willBytes', -will.size)
   return will
 end
 
@@ -84,13 +84,13 @@ end
 
 local function open(wish)
   local id, previous = wish.clientId, sessionOf(wish.clientId)
-  if not previous and (outOfMemory or call('ZCARD', 'sessions') >= limits.maxSessions) then return false end
+  if not previous and (not admitsNewcomer(0) or call('ZCARD', 'sessions') >= limits.maxSessions) then return false end
   local will = wish.will
   if will then
     will.size = #ARGV[wish.body]
     local growth = will.size - (previous and previous.will and previous.will.size or 0)
     -- A client that comes to empty its queue is what frees memory, so it is never kept out.
-    if growth > 0 and not (previous and previous.count > 0) and not hasRoom(growth) then return false end
+    if growth > 0 and not (previous and previous.count > 0) and not admitsNewcomer(growth) then return false end
   end
   if previous and previous.node then detach(previous, 'takenOver') end
   if sessions[id] and (wish.cleanStart or previous.expiresAt <= now) then discard(previous) end
@@ -106,7 +106,7 @@ local function open(wish)
   if will then
     session.will, will.message = will, newMessage(ARGV[wish.body])
     refer(will.message, 1)
-    add('otherBytes', will.size)
+    add('willBytes', will.size)
   end
   call('ZADD', 'sessions', 0, id)
   call('ZREM', 'session-expiry', id)

@@ -26,7 +26,10 @@ local function each(flat)
   end
 end
 
-local totals = { sequence = 0, subscriptions = 0, queuedMessages = 0, queuedBytes = 0, otherBytes = 0, retainedBytes = 0 }
+local totals = {
+  sequence = 0, subscriptions = 0, queuedMessages = 0,
+  messageBytes = 0, retainedBytes = 0, willBytes = 0, subscriptionBytes = 0,
+}
 local storedTotals = {}
 for name, value in each(call('HGETALL', 'state')) do
   if name == 'format' and value ~= '${FORMAT}' then
@@ -54,15 +57,26 @@ local function nextSequence()
   return totals.sequence
 end
 
-local function hasRoom(bytes)
-  return not outOfMemory and totals.queuedBytes + totals.otherBytes + bytes <= limits.maxSessionBytes
+-- What a place in a queue costs besides the body.
+local ENTRY_BYTES = 128
+-- The shares of maxSessionBytes that backlogs, and new sessions and subscriptions, may fill (docs/mqtt-sessions.md).
+local BACKLOG_SHARE, NEWCOMER_SHARE = 0.75, 0.875
+
+local function queuedBytes()
+  return totals.messageBytes - totals.retainedBytes - totals.willBytes + totals.queuedMessages * ENTRY_BYTES
 end
+
+local function hasRoom(bytes, share)
+  return queuedBytes() + totals.willBytes + totals.subscriptionBytes + bytes <= limits.maxSessionBytes * share
+end
+
+local function admitsNewcomer(bytes) return not outOfMemory and hasRoom(bytes, NEWCOMER_SHARE) end
 
 local drops = {}
 local function drop(reason) drops[reason] = (drops[reason] or 0) + 1 end
 
 -- A body is stored once, however many queues refer to it. References are counted here and written by saveMessages.
-local bodies, isNew, referenceChanges = {}, {}, {}
+local bodies, isNew, references, storedReferences = {}, {}, {}, {}
 
 local function newMessage(body)
   local id = nextSequence()
@@ -75,16 +89,26 @@ local function bodyOf(id)
   return bodies[id]
 end
 
-local function refer(id, change) referenceChanges[id] = (referenceChanges[id] or 0) + change end
+local function refer(id, change)
+  if not references[id] then
+    storedReferences[id] = isNew[id] and 0 or tonumber(call('HGET', 'references', id) or 0)
+    references[id] = storedReferences[id]
+  end
+  local before = references[id]
+  references[id] = before + change
+  if before == 0 or references[id] == 0 then
+    add('messageBytes', change * (bodies[id] and #bodies[id] or call('HSTRLEN', 'messages', id)))
+  end
+end
 
 local function saveMessages()
-  for id, change in pairs(referenceChanges) do
-    if change ~= 0 then
+  for id, count in pairs(references) do
+    if count > 0 then
       if isNew[id] then call('HSET', 'messages', id, bodies[id]) end
-      if call('HINCRBY', 'references', id, change) <= 0 then
-        call('HDEL', 'messages', id)
-        call('HDEL', 'references', id)
-      end
+      if count ~= storedReferences[id] then call('HSET', 'references', id, count) end
+    elseif not isNew[id] then
+      call('HDEL', 'messages', id)
+      call('HDEL', 'references', id)
     end
   end
 end

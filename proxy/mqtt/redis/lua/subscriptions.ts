@@ -118,7 +118,7 @@ local function subscriptionBytes(session, written) return 256 + 2 * (#session.id
 local function countSubscription(session, written, options, sign)
   session.subscriptions = session.subscriptions + sign
   add('subscriptions', sign)
-  add('otherBytes', sign * subscriptionBytes(session, written))
+  add('subscriptionBytes', sign * subscriptionBytes(session, written))
   countInTree(options.filter, sign)
 end
 
@@ -126,7 +126,8 @@ end
 local function subscribe(session, written, options)
   local isFirst = call('HEXISTS', 'subscriptions:' .. session.id, written) == 0
   if isFirst then
-    if session.subscriptions >= limits.maxSubscriptions or not hasRoom(subscriptionBytes(session, written)) then return end
+    if session.subscriptions >= limits.maxSubscriptions then return end
+    if not admitsNewcomer(subscriptionBytes(session, written)) then return end
     countSubscription(session, written, options, 1)
   end
   local text, isShared = cjson.encode(options), written ~= options.filter
