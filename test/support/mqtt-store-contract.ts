@@ -19,6 +19,7 @@ type Start = (limits?: Partial<StoreLimits>) => Promise<World>;
 interface World {
   readonly store: Store;
   readonly wills: Message[];
+  readonly willOwners: unknown[];
   readonly drops: Record<string, number>;
   readonly open: (clientId: string, request?: Partial<OpenRequest>) => Promise<StoreClient>;
   /** Closes the connection without its will, and waits until the store has noticed. */
@@ -44,16 +45,21 @@ const soon = { interval: 5, timeout: 10_000 };
 export function describeStore(name: string, create: CreateStore, time: Time = realTime): void {
   const start: Start = async (limits) => {
     const wills: Message[] = [];
+    const willOwners: unknown[] = [];
     const drops: Record<string, number> = {};
     const store = await create({
       limits: { ...DEFAULT_STORE_LIMITS, ...limits },
-      onWill: (will) => void wills.push(will),
+      onWill(will, owner) {
+        wills.push(will);
+        willOwners.push(owner);
+      },
       onDrop: (reason, count) => void (drops[reason] = (drops[reason] ?? 0) + count),
     });
     onTestFinished(async () => store[Symbol.asyncDispose]());
     return {
       store,
       wills,
+      willOwners,
       drops,
       open: (clientId, request) => StoreClient.open(store, clientId, request),
       async leave(client, clientId) {
@@ -367,6 +373,14 @@ function willMessages(start: Start): void {
     await open('c', will('taken'));
     await open('c');
     await expect.poll(() => topics(wills), soon).toEqual(['lost', 'taken']);
+  });
+
+  it('tells the pipeline whose will it is', async () => {
+    const { open, willOwners } = await start();
+    const owner = { username: 'u', address: '192.0.2.1' };
+    const client = await open('c', { ...owner, will: { ...will('t').will, commonName: 'lamp' } });
+    client.session.close({ publishWill: true });
+    await expect.poll(() => willOwners, soon).toMatchObject([{ ...owner, clientId: 'c', commonName: 'lamp' }]);
   });
 
   it('delays a will, cancels it when the client returns, and cuts the delay when the session ends', async () => {

@@ -194,10 +194,16 @@ export class MemoryStore implements Store {
   #publishWill(state: SessionState): void {
     const will = this.#takeWill(state);
     if (!will) return;
-    const { message, expirySeconds } = will;
+    const { message, expirySeconds, commonName } = will;
     const expiresAt = expirySeconds === undefined ? undefined : this.#clock.now() + expirySeconds * 1000;
     // A will can end further sessions. Their wills join this loop, because a long chain would overflow the stack.
-    if (this.#dueWills.push([{ ...message, expiresAt }, state.client]) > 1) return;
+    if (
+      this.#dueWills.push([
+        { ...message, expiresAt },
+        { ...state.client, commonName },
+      ]) > 1
+    )
+      return;
     try {
       for (const due of this.#dueWills) this.#onWill(...due);
     } finally {

@@ -5,7 +5,7 @@ import { insert, NODE_BYTES, prune, type Node } from './level-tree.ts';
 import type { Message, StoreLimits } from './store.ts';
 
 /** Yields `undefined` for each node without a match, so that the caller can pause a long search. */
-export type RetainedSearch = Iterator<Kept | undefined, void>;
+export type RetainedSearch = Generator<Kept | undefined, void>;
 
 export class RetainedMessages {
   readonly #root: Node<Kept> = { children: undefined, value: undefined };

@@ -47,6 +47,8 @@ export interface Will {
   readonly message: Message;
   readonly delaySeconds: number;
   readonly expirySeconds?: number | undefined;
+  /** From the client's verified certificate. The Publish pipeline may need it to admit the will. */
+  readonly commonName?: string | undefined;
 }
 
 /** One PUBLISH to one client. The subscribers of a message usually get the same `message` object. */
@@ -175,7 +177,10 @@ export type DropReason = 'queueFull' | 'expired' | 'tooLarge' | 'sessionEnded';
 export interface StoreOptions {
   readonly limits: StoreLimits;
   /** A will is due. The broker runs it through the Publish pipeline and then calls `Store.publish`. */
-  readonly onWill: (message: Message, client: Pick<OpenRequest, 'clientId' | 'username' | 'address'>) => void;
+  readonly onWill: (
+    message: Message,
+    client: Pick<OpenRequest, 'clientId' | 'username' | 'address'> & Pick<Will, 'commonName'>,
+  ) => void;
   readonly onDrop: (reason: DropReason, count: number) => void;
 }
 

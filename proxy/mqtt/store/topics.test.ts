@@ -3,7 +3,7 @@ import { fc } from '#test/support/property.ts';
 import { FilterTree } from './filter-tree.ts';
 import { keep } from './kept.ts';
 import { RetainedMessages } from './retained.ts';
-import { isTopicFilter, isTopicName, matchesFilter, MAX_TOPIC_LEVELS } from './topics.ts';
+import { isTopicFilter, isTopicName, MAX_TOPIC_LEVELS } from './topics.ts';
 
 describe('topics and filters', () => {
   const deepest = '/'.repeat(MAX_TOPIC_LEVELS - 1);
@@ -32,7 +32,9 @@ describe('topics and filters', () => {
     ['$SYS/#', '$SYS/a', true],
     ['Sport', 'sport', false],
   ])('compares the filter %s with %s', (filter, topic, matches) => {
-    expect(matchesFilter(filter, topic)).toBe(matches);
+    const tree = new FilterTree<object>();
+    tree.set(filter, {});
+    expect(tree.match(topic)).toHaveLength(matches ? 1 : 0);
   });
 });
 
@@ -58,7 +60,6 @@ describe('matching, compared with a regular expression', () => {
       const tree = new FilterTree<{ filter: string }>();
       const present = new Set<string>();
       for (const [filter, add] of steps) {
-        expect(matchesFilter(filter, topic)).toBe(oracle(filter, topic));
         if (add) tree.set(filter, { filter });
         else tree.delete(filter);
         present[add ? 'add' : 'delete'](filter);
@@ -81,7 +82,7 @@ describe('matching, compared with a regular expression', () => {
         set(topic, add ? 1 : 0);
         present[add ? 'add' : 'delete'](topic);
       }
-      const found = [...Iterator.from(retained.search(filter))].flatMap((kept) => kept?.message.topic ?? []);
+      const found = [...retained.search(filter)].flatMap((kept) => kept?.message.topic ?? []);
       expect(found.toSorted()).toEqual([...present].filter((topic) => oracle(filter, topic)).toSorted());
       for (const topic of present) set(topic, 0);
       expect([retained.count, retained.bytes]).toEqual([0, 0]);

@@ -27,18 +27,6 @@ export function splitShared(text: string): { readonly group: string | undefined;
   return { group: text.slice(SHARE.length, end), filter: text.slice(end + 1) };
 }
 
-/** Compares one topic with one filter that has no group. `FilterTree` does it for many filters. */
-export function matchesFilter(filter: string, topic: string): boolean {
-  if (topic.startsWith('$') && !filter.startsWith('$')) return false;
-  const wanted = filter.split('/');
-  const levels = topic.split('/');
-  for (const [at, level] of wanted.entries()) {
-    if (level === '#') return true;
-    if (at >= levels.length || (level !== '+' && level !== levels[at])) return false;
-  }
-  return wanted.length === levels.length;
-}
-
 function isTooDeep(text: string): boolean {
   return text.length >= MAX_TOPIC_LEVELS && text.split('/', MAX_TOPIC_LEVELS + 1).length > MAX_TOPIC_LEVELS;
 }
