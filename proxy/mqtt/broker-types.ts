@@ -10,8 +10,6 @@ export interface Broker extends AsyncDisposable {
   accept(stream: Duplex, peer: Peer): void;
   /** Applies new settings and hooks without closing a connection. What CONNACK has promised a client stays valid. */
   configure(settings: BrokerSettings, hooks: PacketHooks): void;
-  /** Publishes for a service, without hooks. Resolves when the store has the message, and rejects with the reason. */
-  publish(publication: Publication): Promise<void>;
   /** For the store's `onWill`. Passes a will through the `publish` hook to the subscribers. */
   readonly publishWill: StoreOptions['onWill'];
   /** The clients that are connected to this proxy. The store lists sessions. */

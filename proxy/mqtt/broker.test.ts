@@ -240,7 +240,7 @@ describe('delivery', () => {
     const device = await subscriber(broker, 0);
     device.reads = false;
     for (let count = 0; count < 100; count++) {
-      await broker.publish({ topic: 't', payload: Buffer.alloc(20_000, `${count},`), qos: 0, retain: false });
+      await store.publish({ topic: 't', payload: Buffer.alloc(20_000, `${count},`), qos: 0, retain: false });
       await nextTurn();
     }
     expect(device.stream.writableLength).toBeLessThan(150_000);
@@ -264,13 +264,6 @@ describe('delivery', () => {
     expect(broker.counters.receivedBytes).toBeLessThan(100_000);
     vi.advanceTimersByTime(61_000);
     expect([device.stream.destroyed, broker.counters.closed.slowReader]).toEqual([true, 1]);
-  });
-
-  it('rejects a message of a service that no packet can carry', async () => {
-    const { broker } = start();
-    const publication = { payload: Buffer.alloc(0), qos: 0, retain: false } as const;
-    await expect(broker.publish({ ...publication, topic: 'a/#' })).rejects.toThrow('wildcard');
-    await expect(broker.publish({ ...publication, topic: 'é'.repeat(40_000) })).rejects.toThrow('65,535');
   });
 });
 
@@ -340,6 +333,18 @@ describe('the Publish hook', () => {
   });
 });
 
+describe('a will', () => {
+  it('reaches the Publish hook with the name in the certificate of its client', async () => {
+    const names: unknown[] = [];
+    const { broker } = start({}, { publish: (client) => void names.push(client.peer.certificate?.commonName) });
+    const leaving = new Device(broker, 5, { ...peer, certificate: { commonName: 'lamp', subject: 'CN=lamp' } });
+    await leaving.connect('a', { will: { topic: 'will', payload: 'gone' } });
+    leaving.stream.destroy();
+    await settle();
+    expect(names).toEqual(['lamp']);
+  });
+});
+
 describe('a store that answers later', () => {
   it('is waited for, and its failure closes the connection without an acknowledgement', async () => {
     const { broker, store } = start();
@@ -386,9 +391,9 @@ describe('time', () => {
 
   it('repeats an unacknowledged message only for MQTT 3', async () => {
     fakeTime();
-    const { broker } = start({ retryIntervalMs: 1000 });
+    const { broker, store } = start({ retryIntervalMs: 1000 });
     const [old, recent] = [await subscriber(broker, 1, 4), await subscriber(broker, 1)];
-    await broker.publish({ topic: 't', payload: Buffer.from('x'), qos: 1, retain: false });
+    await store.publish({ topic: 't', payload: Buffer.from('x'), qos: 1, retain: false });
     vi.advanceTimersByTime(1500);
     const got = await old.send();
     expect(got).toMatchObject([{ dup: false }, { dup: true, messageId: got[0]?.messageId }]);

@@ -1,11 +1,11 @@
-// The MQTT broker of one MQTTProxy in one proxy: its connections, their common timer, and messages that no connection
-// sends. Sessions, subscriptions and retained messages belong to the store, which the caller opens and disposes.
+// The MQTT broker of one MQTTProxy in one proxy: its connections, their common timer, and the wills of its clients.
+// Sessions, subscriptions and retained messages belong to the store, which the caller opens and disposes.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 import type { Broker, BrokerCounters, BrokerSettings, Client, PacketHooks } from './broker-types.ts';
 import { Connection } from './connection/connection.ts';
-import { ask, type BrokerContext, toMessage } from './connection/context.ts';
+import { ask, type BrokerContext } from './connection/context.ts';
 import { RateWindow } from './connection/rate-window.ts';
 import { Turns } from './connection/turns.ts';
 import type { Message, Store, StoreOptions } from './store/store.ts';
@@ -23,7 +23,6 @@ export interface BrokerOptions {
 
 const tickMs = 500;
 const drainStepMs = 50;
-const maxStringBytes = 0xffff;
 
 export function createBroker(options: BrokerOptions): Broker {
   const context: BrokerContext = {
@@ -54,13 +53,6 @@ export function createBroker(options: BrokerOptions): Broker {
     configure(settings, hooks) {
       context.settings = settings;
       context.hooks = hooks;
-    },
-    async publish(publication) {
-      const message = toMessage(publication);
-      checkEncodable(message);
-      if ((await context.store.publish(message)) === 'quotaExceeded') {
-        throw new Error('The queue of a subscriber or the store of retained messages is full.');
-      }
     },
     publishWill(message, owner) {
       const done: Promise<void> = publishWill(context, message, owner)
@@ -128,21 +120,6 @@ async function publishWill(
   if (verdict?.kind === 'consume' || !context.settings.brokerMode) return;
   const message = verdict ? { ...will, topic: verdict.topic, payload: verdict.payload } : will;
   if ((await context.store.publish(message)) === 'quotaExceeded') context.counters.dropped.refused++;
-}
-
-/** What a client sent fits a packet by its nature. What a service sent may not. */
-function checkEncodable({ topic, properties = {} }: Message): void {
-  const { contentType = '', responseTopic, correlationData, userProperties = [] } = properties;
-  for (const name of [topic, responseTopic ?? topic]) {
-    if (!isTopicName(name)) throw new Error(`The topic ${JSON.stringify(name)} is empty, too deep or has a wildcard.`);
-  }
-  const texts = [topic, contentType, responseTopic ?? '', ...userProperties.flat()];
-  if (
-    texts.some((text) => text.includes('\0') || Buffer.byteLength(text) > maxStringBytes) ||
-    (correlationData?.length ?? 0) > maxStringBytes
-  ) {
-    throw new Error('The topic and each property may have at most 65,535 bytes, and text must not contain U+0000.');
-  }
 }
 
 function newCounters(): BrokerCounters {
