@@ -204,6 +204,15 @@ describe('delivery', () => {
     expect(payloads(got).every((text) => text === payload.toString())).toBe(true);
   });
 
+  it('completes a repeated PUBREL without an error only in a resumed session', async () => {
+    const { broker } = start();
+    for (const reasonCode of [0x92, 0]) {
+      const device = new Device(broker);
+      await device.connect('a', { clean: false, properties: { sessionExpiryInterval: 60 } });
+      expect(await device.send({ cmd: 'pubrel', messageId: 1 })).toMatchObject([{ cmd: 'pubcomp', reasonCode }]);
+    }
+  });
+
   it('keeps the order of user properties', async () => {
     const { broker } = start();
     const device = await subscriber(broker, 0);

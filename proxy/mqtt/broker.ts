@@ -91,7 +91,7 @@ export function createBroker(options: BrokerOptions): Broker {
 async function publishWill(
   context: BrokerContext,
   will: Message,
-  owner: Parameters<StoreOptions['onWill']>[1] & { readonly commonName?: string | undefined },
+  owner: Parameters<StoreOptions['onWill']>[1],
 ): Promise<void> {
   const hook = context.hooks.publish;
   const { address = '', commonName } = owner;

@@ -126,7 +126,7 @@ function openRequest(broker: BrokerContext, connect: Connect, client: Client): O
     cleanStart: connect.cleanStart,
     expirySeconds: requestedExpiry(connect, client.version),
     receiveMaximum: Math.min(connect.properties.receiveMaximum ?? Infinity, broker.settings.receiveMaximum),
-    will: connect.will && { ...toWill(connect.will), ...(commonName !== undefined && { commonName }) },
+    will: connect.will && { ...toWill(connect.will), commonName },
   };
 }
 

@@ -379,7 +379,11 @@ export class Connection implements Receiver {
 
   #replyWhenStored(type: number, packetId: number, known: Answer<boolean>): void {
     if (typeof known === 'boolean') {
-      this.#outbox.acknowledge(type, packetId, known || this.#version !== 5 ? code.success : code.packetIdNotFound);
+      // A PUBREL is repeated if its PUBCOMP was lost. That is no error (3.7.2.1), but with 0x92 npm's `mqtt` reports
+      // the delivered message as failed, and the application would publish it twice.
+      const recovering = type === header.pubcomp && this.#link?.session.present === true;
+      const success = known || recovering || this.#version !== 5;
+      this.#outbox.acknowledge(type, packetId, success ? code.success : code.packetIdNotFound);
       return;
     }
     this.#pendingReplies++;
