@@ -93,6 +93,8 @@ ${table(head, mqttConnectionRows(count, size))}
 ## MQTT sessions
 
 ${table(head, mqttSessionRows(count, size))}
+A shared store has [further bounds](mqtt-cluster.md#the-server).
+
 ## HTTP interface for MQTT
 
 ${table(head, mqttApiRows(size))}
