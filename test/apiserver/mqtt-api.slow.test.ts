@@ -7,11 +7,18 @@ import { Gateway } from '#test/support/cluster-gateway.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 const tokenAnswer = z.object({ status: z.object({ token: z.string() }) });
-const patience = { timeout: 60_000, interval: 200 };
+const patience = { timeout: 30_000, interval: 200 };
 
 it('serves only those who may update the MQTTProxy', async () => {
   const [apiPort, port] = [await reservePort(), await reservePort()];
-  await using gateway = await Gateway.create({ flags: ['--mqtt=true', `--mqtt-api=127.0.0.1:${apiPort}`] });
+  const [http, https] = [await reservePort(), await reservePort()];
+  const ports = [
+    { name: 'http', port: http },
+    { name: 'https', port: https, https: true },
+    { name: 'mqtt', port, mqttNamespace: '{namespace}' },
+  ];
+  const served = [`--ingress-ports=${http},${https}`, `--fleet-ports=${JSON.stringify(ports)}`];
+  await using gateway = await Gateway.create({ flags: [...served, '--mqtt=true', `--mqtt-api=:${apiPort}`] });
   const { namespace } = gateway;
   const tokenWith = async (verb: string): Promise<string> => {
     const metadata = { name: verb };
