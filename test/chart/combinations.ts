@@ -9,7 +9,11 @@ const ports = [
 
 export const combinations: Readonly<Record<string, Values>> = {
   'the defaults': {},
-  'the HTTP interface for MQTT': { mqttApi: { enabled: true }, networkPolicy: { enabled: true } },
+  'the HTTP interface for MQTT': {
+    mqtt: { enabled: true },
+    mqttApi: { enabled: true },
+    networkPolicy: { enabled: true },
+  },
   'the console': { console: { enabled: true }, networkPolicy: { enabled: true } },
   'a DaemonSet': { proxy: { kind: 'DaemonSet' } },
   'a Service of type NodePort': { proxy: { service: { type: 'NodePort', externalTrafficPolicy: 'Local' } } },

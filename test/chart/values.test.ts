@@ -91,6 +91,7 @@ const needs: Readonly<Record<string, Json>> = {
   'proxy.hostNetwork.enabled': { proxy: { ports: highPorts } },
   'proxy.hostNetwork.unprivilegedPorts': { proxy: { hostNetwork: { enabled: true } } },
   'privateGateway.onNodes': { proxy: { ports: highPorts, hostNetwork: { enabled: true } } },
+  mqttApi: { mqtt: { enabled: true } },
   'metrics.serviceMonitor': { metrics: { enabled: true } },
 };
 

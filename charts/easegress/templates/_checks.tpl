@@ -55,6 +55,9 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- if and ($.Values.mqttApi).enabled (not ($.Values.mqtt).enabled) -}}
+{{- include "easegress.refuse" "mqttApi.enabled is set, but MQTTProxies are not read; set mqtt.enabled=true" -}}
+{{- end -}}
 {{- range $ports -}}
 {{- if and .mqttNamespace (not ($.Values.mqtt).enabled) -}}
 {{- include "easegress.refuse" (printf "port %s has an mqttNamespace, but MQTTProxies are not read; set mqtt.enabled=true" .name) -}}
