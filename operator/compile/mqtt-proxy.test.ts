@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { explainRequest } from '#proxy/data-plane/explain.ts';
 import { readFleetPorts } from '#operator/resources/fleet-port.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { secretReferences } from '#operator/resources/secret-references.ts';
@@ -83,6 +84,14 @@ describe('an MQTTProxy', () => {
     const { units, findings } = compiled([broker('iot/a', {}), web]);
     expect(units.find(({ kind }) => kind === 'rule')?.content).toMatchObject({ paths: [{ pipeline: null }] });
     expect(findings).toEqual(['web MQTTProxyNotFound spec.rules[0].paths[0].mqttProxy']);
+  });
+
+  it('is explained as serving the WebSocket route that names it', () => {
+    const web = raw('HTTPServer', 'iot/web', { port: 8080, rules: [{ paths: [{ mqttProxy: 'a' }] }] });
+    const units = new Map(compiled([broker('iot/a', {}), web]).units.map((unit) => [unit.name, unit]));
+    expect(explainRequest(units, 0, { url: 'http://a.test:8080/mqtt' })).toMatchObject({
+      answer: 'served by broker/iot/a',
+    });
   });
 
   it('keeps a rule whose pipeline is missing', () => {

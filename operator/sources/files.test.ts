@@ -110,8 +110,8 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     ],
     [
       'a kind that a gateway of ours does not have yet',
-      'apiVersion: easegress.megaease.com/v1alpha1\nkind: TCPServer\nmetadata: {name: a}\n',
-      'UnknownKind bad.yaml:1: there is no kind "TCPServer"; expected one of',
+      'apiVersion: easegress.megaease.com/v1alpha1\nkind: Waterwheel\nmetadata: {name: a}\n',
+      'UnknownKind bad.yaml:1: there is no kind "Waterwheel"; expected one of',
     ],
     [
       'a kind of Easegress that there is not here',

@@ -10,11 +10,11 @@ import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import { type AckState, noAcks } from './acks.ts';
 import { BackendIndex } from './backend-index.ts';
+import { BrokerIndex } from './broker-index.ts';
 import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
 import type { GatewayApiStatus } from './gateway/describe.ts';
 import { FactsIndex } from './gateway/facts-index.ts';
-import { LoneBrokers } from './lone-brokers.ts';
 import { meshConditions } from './mesh.ts';
 import { UnitIndex } from './unit-index.ts';
 
@@ -84,7 +84,7 @@ export function createStatusTable(
 ): StatusTable {
   const backends = new BackendIndex();
   const expiry = new ExpiryWatch(now);
-  const brokers = new LoneBrokers();
+  const brokers = new BrokerIndex();
   const entries = new Map<string, Entry>();
   const units = new UnitIndex();
   const facts = new FactsIndex();
@@ -168,12 +168,13 @@ export function createStatusTable(
           continue;
         }
         const { key: object, generation } = entry;
-        const timely = [...expiry.findings(key), ...brokers.findings(object, units.unitsOf(key).keys(), acks)];
+        const timely = [...expiry.findings(key), ...brokers.findings(object, acks)];
         const diagnostics =
           timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
         // A non-leader knows less about the fleet than the leader recorded in the object.
         const previous = [...(before?.conditions ?? []), ...stored(key)];
-        const input = { generation, diagnostics, units: units.unitsOf(key), acks, previous };
+        const wanted = brokers.isSuspended(object) ? new Map<string, null>() : units.unitsOf(key);
+        const input = { generation, diagnostics, units: wanted, acks, previous };
         const special = specials.find(({ kind }) => kind === object.kind);
         const own =
           special !== undefined

@@ -311,7 +311,13 @@ function ruleOf(units: Units, name: string, { slot, semantics }: RuleKit): Rule 
 }
 
 function slotOf(units: Units): (name: string) => PipelineSlot<PipelineContent> {
-  return (name) => ({ name, current: contentOf(units.get(name), 'pipeline') });
+  return (name) => ({ name, current: contentOf(units.get(name), 'pipeline') ?? endpointOf(units, name) });
+}
+
+/** A broker serves its WebSocket routes like a pipeline without filters. */
+function endpointOf(units: Units, name: string): PipelineContent | null {
+  const service = contentOf(units.get(name), 'broker')?.service ?? null;
+  return service === null ? null : { title: name, flow: [], filters: [], data: {} };
 }
 
 function ofKind<K extends UnitKind>(units: Units, kind: K): { unit: ReadUnit; content: UnitContent<K> }[] {

@@ -153,6 +153,7 @@ describe('an MQTTProxy', () => {
     const password = { valueFrom: { secretKeyRef: { name: 'absent', key: 'password' } } };
     await world.write('devices.yaml', devices({ store: { redis: { address: '127.0.0.1:24399', password } } }));
     await ended;
+    expect(world.condition('MQTTProxy devices', 'Programmed')).toMatchObject({ status: 'False', reason: 'Refused' });
     await expect(open(tcp())).rejects.toThrow(/unavailable/i);
     await world.write('devices.yaml', devices());
     const again = await open(tcp());
