@@ -42,13 +42,11 @@ import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { accessLogRows } from './access-log-limits.ts';
 import { count, size, time } from './amounts.ts';
 import { consoleRows } from './console-limits.ts';
-import { mqttApiRows } from './mqtt-api-limits.ts';
+import { mqttSections } from './mqtt-limits.ts';
 import { figureRows } from './figure-limits.ts';
 import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
-import { mqttConnectionRows } from './mqtt-connection-limits.ts';
-import { mqttSessionRows } from './mqtt-session-limits.ts';
 import { sidecarRows } from './sidecar-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
 import { gatewayRows } from './gateway-limits.ts';
@@ -87,17 +85,7 @@ ${table(head, registryRows(count, size))}
 ## Sidecars
 
 ${table(head, sidecarRows(count))}
-## MQTT connections
-
-${table(head, mqttConnectionRows(count, size))}
-## MQTT sessions
-
-${table(head, mqttSessionRows(count, size))}
-A shared store has [further bounds](mqtt-cluster.md#the-server).
-
-## HTTP interface for MQTT
-
-${table(head, mqttApiRows(size))}
+${mqttSections((rows) => table(head, rows), count, size)}
 ## Console
 
 ${table(head, consoleRows(size))}
