@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Redis } from 'ioredis';
+import { skippedBecause } from './judged.ts';
 import { reservePort } from './ports.ts';
 
 export interface ValkeyServer extends AsyncDisposable {
@@ -18,9 +19,27 @@ export interface ValkeyServer extends AsyncDisposable {
   start(): Promise<void>;
 }
 
-export async function startValkey(flags: readonly string[] = []): Promise<ValkeyServer> {
+let installed: string | undefined;
+
+/** The end of a suite's title if the server cannot be installed here, and otherwise empty. */
+export function valkeyIsMissing(): string {
+  try {
+    install();
+    return '';
+  } catch (error) {
+    const { stderr = '' } = error as { readonly stderr?: string };
+    return skippedBecause(`Valkey cannot be installed: ${stderr.trim().split('\n').at(-1) ?? ''}`);
+  }
+}
+
+function install(): string {
   const script = path.join(import.meta.dirname, '../../hack/test-servers/valkey.sh');
-  const program = process.env['EASEGRESS_REDIS_SERVER'] ?? execFileSync('bash', [script], { encoding: 'utf8' }).trim();
+  installed ??= process.env['EASEGRESS_REDIS_SERVER'];
+  return (installed ??= execFileSync('bash', [script], { encoding: 'utf8', stdio: 'pipe' }).trim());
+}
+
+export async function startValkey(flags: readonly string[] = []): Promise<ValkeyServer> {
+  const program = install();
   const folder = mkdtempSync(path.join(tmpdir(), 'valkey-'));
   const port = await reservePort();
   let stop = (): Promise<unknown> => Promise.resolve();

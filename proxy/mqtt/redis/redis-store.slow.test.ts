@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DEFAULT_STORE_LIMITS } from '../store/store.ts';
 import { openRedisStore, type RedisStoreOptions } from './redis-store.ts';
 import { logTo } from '#proxy/process/log.ts';
@@ -13,10 +13,17 @@ import { describeStore } from '#test/support/mqtt-store-contract.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { severedLink } from '#test/support/severed-link.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { startValkey } from '#test/support/valkey-server.ts';
+import { startValkey, valkeyIsMissing, type ValkeyServer } from '#test/support/valkey-server.ts';
 
-const valkey = await startValkey();
-afterAll(() => valkey[Symbol.asyncDispose]());
+const missing = valkeyIsMissing();
+const suite = describe.skipIf(missing !== '');
+let valkey: ValkeyServer;
+beforeAll(async () => {
+  if (missing === '') valkey = await startValkey();
+});
+afterAll(async () => {
+  if (missing === '') await valkey[Symbol.asyncDispose]();
+});
 
 /** The store of one proxy. The proxies of one test serve the same object. */
 function proxy(options: Partial<RedisStoreOptions> = {}) {
@@ -41,9 +48,9 @@ const key = (name: string): string => `easegress:mqtt:{${objectName()}}:${name}`
 
 const will = { message: message('state', 'gone'), delaySeconds: 0 };
 
-describeStore('the Redis store', (options) => Promise.resolve(proxy(options)));
+suite(`the contract${missing}`, () => describeStore('the Redis store', (options) => proxy(options)));
 
-describe('two proxies', () => {
+suite(`two proxies${missing}`, () => {
   it('a message reaches subscribers at both, unchanged and at their own QoS', async () => {
     const [a, b] = [proxy(), proxy()];
     const [near, far] = [await StoreClient.open(a, 'near'), await StoreClient.open(b, 'far')];
@@ -119,7 +126,8 @@ describe('two proxies', () => {
 
   it('a proxy that shuts down leaves its wills to the other, with the name in the certificate', async () => {
     const leaving = proxy();
-    const device = await StoreClient.open(leaving, 'device', { will: { ...will, commonName: 'lamp' } });
+    const signed = { ...will, commonName: 'lamp' };
+    const device = await StoreClient.open(leaving, 'device', { will: signed });
     device.session.close({ publishWill: true });
     // The batch with the close is under way now.
     await setImmediate();
@@ -155,7 +163,7 @@ describe('two proxies', () => {
   });
 });
 
-describe('stored data', () => {
+suite(`stored data${missing}`, () => {
   it('retained messages arrive in pages, although they exceed the queue', async () => {
     const store = proxy({ limits: { ...DEFAULT_STORE_LIMITS, maxQueuedMessages: 50 } });
     const topics = Array.from({ length: 1200 }, (_, at) => `r/${at}`);
@@ -231,7 +239,7 @@ describe('stored data', () => {
   });
 });
 
-describe('the server', () => {
+suite(`the server${missing}`, () => {
   it('while it is down nothing is accepted, and its append-only file brings everything back', async () => {
     await using own = await startValkey(['--appendonly', 'yes', '--appendfsync', 'always']);
     const store = proxy({ server: { address: own.address } });
