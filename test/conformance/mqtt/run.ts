@@ -20,6 +20,7 @@ import { npmClient } from './npm-client.ts';
 import { startPaho } from './paho-client.ts';
 import { Trial, type Rule } from './rule.ts';
 import { sessions } from './sessions.ts';
+import { volume } from './volume.ts';
 import type { Version } from './wire.ts';
 
 interface Case {
@@ -31,7 +32,7 @@ interface Case {
 
 /** Most rules only wait. */
 const concurrency = 16;
-const limitMs = 60_000;
+const limitMs = 180_000;
 
 export const mqtt: Suite = { name: 'mqtt', run: ({ only }) => judgeGateway(1, {}, only) };
 
@@ -79,6 +80,7 @@ async function judge(ports: readonly number[], only = '', isLeftOut = (_name: st
     const isWanted = casesOf(client, clientRules(npmClient)).some(({ name }) => name.includes(only));
     if (isWanted) cases.push(...casesOf(client, clientRules(await start())));
   }
+  cases.push(...casesOf('wire', volume));
   const wanted = cases.filter(({ name }) => name.includes(only));
   const chosen = wanted.filter(({ name }) => !isLeftOut(name));
   const failures: string[] = [];

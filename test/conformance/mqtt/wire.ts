@@ -130,6 +130,10 @@ export class Wire implements Disposable {
     await this.expect('close');
   }
 
+  stopReading(): void {
+    this.socket.pause();
+  }
+
   /** Closes the connection without DISCONNECT. */
   cut(): void {
     this.socket.destroy();
