@@ -1,6 +1,8 @@
 // The rows of docs/limits.md for the connections of an MQTTProxy.
 
+import { mostHeld } from '#proxy/filters/kafka-batches.ts';
 import { defaultBrokerSettings as defaults, fixedLimits as fixed } from '#proxy/mqtt/broker-settings.ts';
+import { longestRunMs } from '#proxy/mqtt/packet-pipelines.ts';
 
 type Format = (value: number) => string;
 
@@ -17,6 +19,18 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
       count(defaults.receiveMaximum),
       'none',
       '[further messages wait](mqtt-protocol.md#flow-control)',
+    ],
+    [
+      'time of a packet in its pipeline',
+      `${longestRunMs / 1000} s`,
+      'none',
+      '[the packet is refused](mqtt-pipelines.md#verdicts)',
+    ],
+    [
+      'messages that wait in a KafkaMQTT filter',
+      size(mostHeld),
+      'none',
+      'further messages are refused; `easegress_filter_events_total` with the event `full`',
     ],
     ['topic aliases of a client', count(defaults.topicAliasMaximum), 'none', closed('protocolError')],
     ['topic filters in a packet', count(fixed.filtersInPacket), 'none', closed('protocolError')],

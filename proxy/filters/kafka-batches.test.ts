@@ -106,3 +106,24 @@ describe('messages for Kafka', () => {
     expect(brokers.sent[0]?.texts).toEqual(['last']);
   });
 });
+
+describe('ordered batches', () => {
+  it('are sent one at a time', async () => {
+    const sent: string[][] = [];
+    const timers: (() => void)[] = [];
+    const { promise: first, resolve } = Promise.withResolvers<void>();
+    const batches = new Batches({
+      send: (_, messages) => (sent.push(messages.map(({ value }) => value.toString())), first),
+      timer: (_, fn) => (timers.push(fn), () => {}),
+      now: () => 0,
+      isOrdered: true,
+    });
+    const tick = (): string[][] => (timers.splice(0).forEach((fn) => fn()), sent);
+    for (const text of ['a', 'b', 'c']) {
+      batches.add('topic', { value: Buffer.from(text) }, () => {});
+      expect(tick()).toEqual([['a']]);
+    }
+    resolve();
+    await expect.poll(tick).toEqual([['a'], ['b', 'c']]);
+  });
+});

@@ -21,7 +21,7 @@ interface Slot {
 export type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
 
 /** Longer than KafkaMQTT waits for its brokers. */
-const longestRunMs = 30_000;
+export const longestRunMs = 30_000;
 /** Bytes of a response that are read so that its connection can be reused. */
 const mostDiscarded = 64 * 1024;
 const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${longestRunMs / 1000} s`);

@@ -111,6 +111,8 @@ export interface RequestContext {
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
   /** Records why the response is not the upstream's; the access log names its layer. Null clears it. */
   fail(error: ProxyError | null): void;
+  /** What was last passed to fail(). */
+  readonly failure: ProxyError | null;
   /**
    * Runs once, in reverse order of registration, before the head goes to the client. Also runs for responses that the
    * gateway generates.

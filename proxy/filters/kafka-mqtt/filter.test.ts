@@ -4,7 +4,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { kafkaMqtt } from './filter.ts';
 import { recordBuilder } from './record.ts';
 
-// What needs a broker is in test/conformance. Here the clock stands still, so nothing is sent.
+// What needs a broker is in test/integration/mqtt-to-kafka.slow.test.ts. Here the clock stands still, so nothing is sent.
 
 const backend = ['127.0.0.1:9'];
 

@@ -35,6 +35,19 @@ describe('MQTTClientAuth', () => {
     expect(hooks.connect(device(), { password: undefined, cleanStart: true })).toEqual(refused);
   });
 
+  it.each([
+    ['test', undefined],
+    ['wrong', refused],
+  ])('judges the password %s as the alternative to another filter', async (password, verdict) => {
+    const flow = [
+      { filter: 'first', jumpIf: { AuthFail: 'MQTTClientAuth' } },
+      { filter: 'END' },
+      { filter: 'MQTTClientAuth' },
+    ];
+    const hooks = await hooksOf([{ ...filter, name: 'first', salt: 'other' }, filter], { flow });
+    expect(hooks.connect(device(), { password: Buffer.from(password), cleanStart: true })).toEqual(verdict);
+  });
+
   it('lets other packets pass, but no HTTP request', async () => {
     expect((await hooksOf([filter])).publish(device(), message('a'), false)).toBeUndefined();
     expect(new FilterBench(mqttClientAuth, spec).send().response?.status).toBe(500);

@@ -22,9 +22,16 @@ export const mqttClientAuth = defineFilter({
           hashes.some((hash) => timingSafeEqual(Buffer.from(saltedSha256Pass, 'hex'), hash)),
         );
         scope.count(isKnown ? 'admitted' : 'refused');
-        if (isKnown) return '';
-        reject(ctx, refused);
-        return 'AuthFail';
+        if (!isKnown) {
+          reject(ctx, refused);
+          return 'AuthFail';
+        }
+        // Only a jump leads here after a refusal, so this filter is the alternative.
+        if (ctx.failure?.code === 'FilterRejected') {
+          ctx.response = null;
+          ctx.fail(null);
+        }
+        return '';
       },
     };
   },
