@@ -1,6 +1,6 @@
 // Two gateways with one Valkey, and the first is killed while clients of both publish and receive.
 
-import { connect, ErrorWithReasonCode, type IClientOptions, type MqttClient } from 'mqtt';
+import { connect, type IClientOptions, type MqttClient } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway-process.ts';
 import { judgesFigures } from '#test/support/judged.ts';
@@ -49,10 +49,7 @@ async function publishAll(client: MqttClient, qos: 1 | 2, acknowledged: string[]
   const lane = async (): Promise<void> => {
     while (next < messages) {
       const text = `${qos} ${client.options.clientId} ${next++}`;
-      await client.publishAsync(`load/${qos}`, text, { qos }).catch((error: unknown) => {
-        // "Packet Identifier not found" may answer a repeated PUBREL, and is no error after a reconnect (3.7.2.1).
-        if (!(error instanceof ErrorWithReasonCode && error.code === 0x92)) throw error;
-      });
+      await client.publishAsync(`load/${qos}`, text, { qos });
       acknowledged.push(text);
     }
   };
