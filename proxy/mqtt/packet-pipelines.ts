@@ -18,7 +18,7 @@ interface Slot {
   readonly current: PipelineInstance | null;
 }
 
-export type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
+type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
 
 /** Longer than KafkaMQTT waits for its brokers. */
 export const longestRunMs = 30_000;

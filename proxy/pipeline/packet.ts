@@ -1,7 +1,5 @@
 // An MQTT packet as filters see it. It comes from the broker, so neither an HTTP client nor a header can forge it.
 
-import type { RequestContext } from './filter.ts';
-
 export interface Packet {
   readonly type: 'Connect' | 'Publish' | 'Subscribe' | 'Unsubscribe' | 'Disconnect';
   readonly clientId: string;
@@ -17,7 +15,7 @@ export interface Packet {
 }
 
 /** For filters that only work on packets. An HTTP request fails with 500, so that it never passes unchecked. */
-export function packetOf({ packet }: RequestContext): Packet {
+export function packetOf({ packet }: { readonly packet: Packet | null }): Packet {
   if (packet === null)
     throw new Error('it only works on MQTT packets; use its pipeline in the `rules` of an MQTTProxy');
   return packet;
