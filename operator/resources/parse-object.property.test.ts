@@ -14,7 +14,7 @@ const kinds = resourceKinds.map((kind) => kind.kind);
 function namedFields(schema: (typeof resourceKinds)[number]['schema']): fc.Arbitrary<Record<string, unknown>> {
   const shape = shapeOf(schema);
   const names = shape.type === 'object' ? Object.keys(shape.fields) : [];
-  return fc.dictionary(fc.constantFrom(...names), anything);
+  return fc.dictionary(names.length === 0 ? fc.string() : fc.constantFrom(...names), anything);
 }
 
 describe('parseObject', () => {
