@@ -257,6 +257,26 @@ function sessions(start: Start): void {
     await expect.poll(async () => (await store.list({ offset: 0, limit: 1 })).total, soon).toBe(0);
   });
 
+  it.each([
+    [{ username: 'ada' }, { username: 'bob' }],
+    [{ username: 'ada' }, {}],
+    [{ commonName: 'lamp' }, { commonName: 'door' }],
+    [{ commonName: 'lamp' }, {}],
+  ])('resumes the session of %j for nobody else, such as %j', async (owner, other) => {
+    const { open, publish } = await start();
+    await (await open('c', owner)).subscribe('private');
+    await publish('private', 'before');
+    const again = await open('c', owner);
+    await again.gets('before');
+    const stranger = await open('c', other);
+    expect(stranger.session.present).toBe(false);
+    await stranger.subscribe('public');
+    await publish('private', 'after');
+    await publish('public', 'news');
+    await stranger.gets('news');
+    await expect.poll(() => again.ended, soon).toBe('takenOver');
+  });
+
   it('lists sessions in pages, and ends them', async () => {
     const { store, open, leave, publish } = await start();
     const lamp = await open('lamp-2', { username: 'u', address: '192.0.2.1' });

@@ -122,6 +122,7 @@ function openRequest(broker: BrokerContext, connect: Connect, client: Client): O
   return {
     clientId: client.clientId,
     username: client.username,
+    commonName,
     address: client.peer.address,
     cleanStart: connect.cleanStart,
     expirySeconds: requestedExpiry(connect, client.version),

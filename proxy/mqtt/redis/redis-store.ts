@@ -77,7 +77,7 @@ class RedisStore implements Store {
   }
 
   async open(request: OpenRequest, receiver: Receiver): Promise<Session | 'quotaExceeded'> {
-    const { clientId, username, address, cleanStart, receiveMaximum, will } = request;
+    const { clientId, username, commonName, address, cleanStart, receiveMaximum, will } = request;
     const link = this.#link;
     if (link.congested) return 'quotaExceeded';
     const connection = ++this.#connections;
@@ -86,7 +86,7 @@ class RedisStore implements Store {
     const session = new RedisSession({ link, home: this.#home, receiver, receiveMaximum, expirySeconds, origin });
     // The reply may already bring messages for it.
     this.#sessions.set(connection, session);
-    const wish = { clientId, connection, username, address, cleanStart, receiveMaximum, expirySeconds };
+    const wish = { clientId, connection, username, commonName, address, cleanStart, receiveMaximum, expirySeconds };
     let result: Results['open'] | false = false;
     try {
       result = await link.run(

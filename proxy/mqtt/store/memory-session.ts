@@ -9,7 +9,7 @@ export interface SessionState {
   readonly outbox: Outbox;
   readonly subscriptions: Map<string, Subscriber<SessionState>>;
   /** Of the latest connection. */
-  client: Pick<OpenRequest, 'clientId' | 'username' | 'address'>;
+  client: Pick<OpenRequest, 'clientId' | 'username' | 'commonName' | 'address'>;
   connection: MemorySession | undefined;
   /** The client's QoS 2 messages that await their PUBREL. */
   unreleased: Set<number> | undefined;

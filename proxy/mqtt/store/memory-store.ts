@@ -71,8 +71,8 @@ export class MemoryStore implements Store {
   }
 
   open(request: OpenRequest, receiver: Receiver): MemorySession | 'quotaExceeded' {
-    const { clientId, username, address, will, receiveMaximum } = request;
-    const client = { clientId, username, address };
+    const { clientId, username, commonName, address, will, receiveMaximum } = request;
+    const client = { clientId, username, commonName, address };
     const old = this.#sessions.get(clientId);
     const bytes = clientBytes(client) + willBytes(will);
     const growth = bytes - (old ? clientBytes(old.client) + willBytes(old.will) : 0);
@@ -80,7 +80,8 @@ export class MemoryStore implements Store {
     // A client that returns is how a backlog shrinks, so it may use the reserve.
     if (growth > 0 && !this.#account.admits(old ? 'live' : 'state', growth)) return 'quotaExceeded';
 
-    if (old && request.cleanStart) this.#discard(old, 'takenOver');
+    const isOwner = old?.client.username === username && old?.client.commonName === commonName;
+    if (old && (request.cleanStart || !isOwner)) this.#discard(old, 'takenOver');
     else if (old?.connection) this.#disconnect(old, 'takenOver');
     const present = old !== undefined && !old.ended;
     const state = present ? old : this.#create(client);

@@ -80,6 +80,8 @@ export interface Receiver {
 export interface OpenRequest {
   readonly clientId: string;
   readonly username?: string | undefined;
+  /** From the client's verified certificate. */
+  readonly commonName?: string | undefined;
   /** The client's address, for lists of sessions. */
   readonly address?: string | undefined;
   readonly cleanStart: boolean;
@@ -155,7 +157,10 @@ export interface StoreFigures {
 }
 
 export interface Store extends AsyncDisposable {
-  /** Ends another connection that has the client id, at whichever proxy. */
+  /**
+   * Ends another connection that has the client id, at whichever proxy. A session is only resumed with the same
+   * `username` and `commonName`, because its subscriptions were granted to them.
+   */
   open(request: OpenRequest, receiver: Receiver): Answer<Session | 'quotaExceeded'>;
   /** Publishes a message that has no session: a will, or one from the HTTP interface. */
   publish(message: Message): Answer<PublishResult>;

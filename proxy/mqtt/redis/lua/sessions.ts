@@ -93,7 +93,8 @@ local function open(wish)
     if growth > 0 and not (previous and previous.count > 0) and not admitsNewcomer(growth) then return false end
   end
   if previous and previous.node then detach(previous, 'takenOver') end
-  if sessions[id] and (wish.cleanStart or previous.expiresAt <= now) then discard(previous) end
+  local isOwner = previous and previous.username == wish.username and previous.commonName == wish.commonName
+  if sessions[id] and (wish.cleanStart or not isOwner or previous.expiresAt <= now) then discard(previous) end
 
   local present = sessions[id] and true
   local session = sessions[id]
@@ -101,7 +102,7 @@ local function open(wish)
   sessions[id] = session
   if tonumber(call('ZSCORE', 'will-times', id) or math.huge) <= now then fireWill(session) else cancelWill(session) end
   session.node, session.connection, session.expiresAt = me, wish.connection, nil
-  session.username, session.address = wish.username, wish.address
+  session.username, session.commonName, session.address = wish.username, wish.commonName, wish.address
   session.expirySeconds, session.receiveMaximum = wish.expirySeconds, wish.receiveMaximum
   if will then
     session.will, will.message = will, newMessage(ARGV[wish.body])
