@@ -27,7 +27,7 @@ const customData =
 const replaced: Readonly<Record<string, string>> = {
   AutoCertManager: 'let cert-manager maintain the certificates, and name their Secrets in `certificateRefs`',
   GRPCServer: 'use an HTTPServer, which also serves gRPC, and a `Proxy` with `h2c://` servers',
-  GatewayController: 'write its routes as HTTPServers or Ingresses',
+  GatewayController: 'Gateways and their routes need no controller; docs/gateway-api.md says how to serve them',
   FaaSController:
     'write each of its functions as a FunctionSpec with `runtime: knative` or `container`, which needs no controller and is also selected by `X-FaaS-Func-Name`',
   MeshController: 'list the services in a ServiceMesh, which needs no controller',
