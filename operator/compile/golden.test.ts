@@ -137,6 +137,7 @@ function contentText(unit: AnyUnit): Record<string, unknown> {
     }
     case 'value':
     case 'function':
+    case 'broker':
     case 'endpoints':
       return { ...unit.content };
     case 'certificate': {

@@ -65,7 +65,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       runner: { env: process.env, argv: options.runnerFlags },
     }),
   );
-  if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner')) {
+  if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner' || unit.kind === 'broker')) {
     log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
   }
   const announcements = run.use(
