@@ -2,7 +2,7 @@
 
 import { mostHeld } from '#proxy/filters/kafka-batches.ts';
 import { defaultBrokerSettings as defaults, fixedLimits as fixed } from '#proxy/mqtt/broker-settings.ts';
-import { longestRunMs } from '#proxy/mqtt/packet-pipelines.ts';
+import { longestRunMs, mostWaitingBytes, runBytes } from '#proxy/mqtt/packet-pipelines.ts';
 
 type Format = (value: number) => string;
 
@@ -25,6 +25,12 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
       `${longestRunMs / 1000} s`,
       'none',
       '[the packet is refused](mqtt-pipelines.md#verdicts)',
+    ],
+    [
+      `packets of one type that wait in their pipeline; each counts ${size(runBytes)} more than its topic and payload`,
+      size(mostWaitingBytes),
+      'none',
+      '[further packets are refused](mqtt-pipelines.md#verdicts)',
     ],
     [
       'messages that wait in a KafkaMQTT filter',

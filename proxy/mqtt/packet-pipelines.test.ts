@@ -75,6 +75,20 @@ describe('the verdict of a pipeline', () => {
     expect([await verdict, pipeline.uses]).toEqual([refused('unavailable'), 1]);
   });
 
+  it('refuses while the waiting packets of all clients fill 128 MiB', async () => {
+    vi.useFakeTimers();
+    const { pipeline } = scripted((ctx) => ctx.defer());
+    const hooks = packetHooks({ Publish: { name: 'line', current: pipeline } });
+    const large = { ...message('a'), payload: Buffer.alloc(4 * 1024 * 1024) };
+    const publish = () => hooks.publish?.(device(), large, false);
+    const waiting = Array.from({ length: 32 }, async () => publish());
+    expect([publish(), pipeline.uses]).toEqual([refused('unavailable'), 33]);
+    vi.advanceTimersByTime(30_000);
+    await Promise.all(waiting);
+    expect(publish()).toBeInstanceOf(Promise);
+    vi.advanceTimersByTime(30_000);
+  });
+
   it('does not wait for the body of a response, but reads it', async () => {
     const body = new BodyProbe();
     const { publish, pipeline } = scripted((ctx) => {

@@ -22,6 +22,10 @@ type PacketSlots = { readonly [type in Packet['type']]?: Slot | undefined };
 
 /** Longer than KafkaMQTT waits for its brokers. */
 export const longestRunMs = 30_000;
+/** For each packet type of a broker. The bounds of a connection are not enough, because a run can outlive it. */
+export const mostWaitingBytes = 128 * 1024 * 1024;
+/** An estimate of what a run needs besides the payload. */
+export const runBytes = 4096;
 /** Bytes of a response that are read so that its connection can be reused. */
 const mostDiscarded = 64 * 1024;
 const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${longestRunMs / 1000} s`);
@@ -60,6 +64,7 @@ function splitShare(text: string): Pick<PacketFacts, 'topic' | 'shareGroup'> {
 class PacketPipeline {
   private readonly slot: Slot;
   private readonly warning: RareWarning;
+  private waitingBytes = 0;
 
   constructor(slot: Slot, warn: Warn | undefined) {
     this.slot = slot;
@@ -69,6 +74,9 @@ class PacketPipeline {
   run(client: Client, facts: PacketFacts): Verdict | Promise<Verdict> {
     const pipeline = this.slot.current;
     if (pipeline === null) return this.unavailable('the pipeline is missing or invalid; see `easegress status`');
+    if (this.waitingBytes >= mostWaitingBytes) {
+      return this.unavailable('too many packets are waiting; check the services that the pipeline calls');
+    }
     const ctx = packetContext(client, facts);
     const ends: FlowEnd[] = [];
     let wake: (() => void) | undefined;
@@ -79,9 +87,12 @@ class PacketPipeline {
     });
     if (ends.length > 0) return this.finish(ctx, pipeline, ends[0]);
     const timer = setTimeout(() => ctx.abort(late), longestRunMs).unref();
+    const bytes = runBytes + (facts.topic?.length ?? 0) + (facts.message?.payload.length ?? 0);
+    this.waitingBytes += bytes;
     return new Promise((resolve) => {
       wake = () => {
         clearTimeout(timer);
+        this.waitingBytes -= bytes;
         resolve(this.finish(ctx, pipeline, ends[0]));
       };
     });
