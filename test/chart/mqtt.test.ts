@@ -18,6 +18,16 @@ describe('MQTT', () => {
     }
   });
 
+  it('and registries are left out of the role edit with strict tenancy', async () => {
+    const values = { mqtt: { enabled: true }, registries: { enabled: true } };
+    const editable = async (tenancy: string) =>
+      /resources: (.*)\n *verbs: \[create, update, patch, delete, deletecollection/.exec(
+        await renderText({ ...values, tenancy }),
+      )?.[1];
+    expect(await editable('trusted')).toContain('serviceregistries, mqttproxies');
+    expect(await editable('strict')).toBe('[httpservers, pipelines, filters, globalfilters, functionspecs]');
+  });
+
   it.each([
     [false, mqtt, 'set mqtt.enabled=true'],
     [true, { ...mqtt, https: true }, 'move https there'],

@@ -1,5 +1,7 @@
 {{- if and .Values.rbac.create .Values.rbac.aggregate (not .Values.watchNamespaces) }}
 {{- $name := include "easegress.clusterName" . }}
+{{- /* Registries and brokers can use much of the shared processes' memory. */}}
+{{- $trusted := ne (toString .Values.tenancy) "strict" }}
 # Users with the role view, edit or admin have the same permissions for Easegress's kinds. Only the operator may write
 # `/status`.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -15,6 +17,6 @@ kind: ClusterRole
 {{ include "easegress.metadata" (dict "root" . "name" (printf "%s:edit" $name) "cluster" true "labels" (dict "rbac.authorization.k8s.io/aggregate-to-edit" "true" "rbac.authorization.k8s.io/aggregate-to-admin" "true")) }}
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters, functionspecs{{ if (.Values.mesh).enabled }}, servicemeshes{{ end }}{{ if and (.Values.registries).enabled (ne (toString .Values.tenancy) "strict") }}, serviceregistries{{ end }}{{ if (.Values.mqtt).enabled }}, mqttproxies{{ end }}]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs{{ if (.Values.mesh).enabled }}, servicemeshes{{ end }}{{ if and $trusted (.Values.registries).enabled }}, serviceregistries{{ end }}{{ if and $trusted (.Values.mqtt).enabled }}, mqttproxies{{ end }}]
     verbs: [create, update, patch, delete, deletecollection]
 {{- end }}
