@@ -40,7 +40,11 @@ describe('entries in etcd and ZooKeeper', () => {
   test('never throws', () => {
     const keys = ['address', 'port', 'sslPort', 'scheme', 'tags', 'weight', 'payload', 'metadata', 'Addr', 'endpoints'];
     const value = fc.oneof(fc.string(), fc.dictionary(fc.constantFrom(...keys), fc.jsonValue({ maxDepth: 2 })));
-    fc.assert(fc.property(value, (each) => void expect(() => read(each)).not.toThrow()));
+    fc.assert(
+      fc.property(value, (each) => {
+        expect(() => read(each)).not.toThrow();
+      }),
+    );
   });
 
   test('recognizes only the mark of its owner', () => {

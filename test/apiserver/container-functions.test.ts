@@ -129,7 +129,7 @@ describe.concurrent('a container function', { timeout: 90_000 }, () => {
     await until('the autoscaler is gone', async () => !(await exists(...autoscaler)));
     await put('cpu', byCpu);
     await until('it runs again', async () => (await call('cpu')) === 'cpu-00001');
-    expect(pods.history.get('cpu-00001')).toEqual([2, 0, 2]);
+    await expect.poll(() => pods.history.get('cpu-00001')).toEqual([2, 0, 2]);
   });
 
   it('gets no token, and no Pods at all with a ServiceAccount that is not listed', async () => {
