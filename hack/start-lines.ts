@@ -33,7 +33,7 @@ export function exampleRequests(units: readonly AnyUnit[], offsets: readonly num
       (path.methods.length === 0 || path.methods.includes('GET')) &&
       (host === undefined || host.kind === 'exact'),
   );
-  // Routes without a host are shorter, the lowest port is usually the main one, and fewer filters refuse less.
+  // Prefers routes without a host, on the lowest port and with few filters. They are short and likely to succeed.
   const filters = new Map(units.map((unit) => [unit.name, unit.kind === 'pipeline' ? unit.content.filters.length : 0]));
   const filtersOf = ({ path }: Route): number => filters.get(path.pipeline ?? '') ?? 0;
   const ordered = plain.toSorted(

@@ -27,7 +27,7 @@ export const claimingKinds = [
 
 interface Claim {
   readonly object: RawObject;
-  /** Null = its findings say why, if it has any. */
+  /** Why the object is not served. If null, its findings give the reason. */
   readonly reason: string | null;
 }
 

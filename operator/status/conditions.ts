@@ -215,7 +215,7 @@ function told(diagnostics: readonly Diagnostic[]): string {
   return more.length === 0 ? text : `${text} (and ${more.length} more)`;
 }
 
-/** The CRDs allow 32,768; nobody reads more than this. */
+/** Messages are cut to stay readable, although the CRDs allow 32,768 characters. */
 const longestMessage = 4_096;
 
 /** A message as it is written to an object. */

@@ -106,7 +106,7 @@ class PacketPipeline {
     });
     if (ctx.packet?.isBanned === true) return { kind: 'refuse', reason: 'banned', disconnect: true };
     if (status < 300) return undefined;
-    // A device cannot cure these, except by trying again.
+    // A device can only retry after these failures.
     if (status >= 500 || status < 400 || status === 404 || status === 405 || status === 408) {
       return this.unavailable((ctx.aborted ?? ctx.failure)?.message ?? `the response has status ${status}`);
     }

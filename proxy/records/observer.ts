@@ -28,10 +28,11 @@ function countAll(record: RequestRecord, series: SeriesPages): void {
   if (record.pipeline !== '') count(series.handle(record.pipeline), record);
   if (record.isSampled) keepExemplars(record, series);
   if (record.error !== null) countError(series.errors, record.error);
+  const answering = answeringCall(record);
   for (const note of record.upstreams) {
     const upstream = series.handle(note.upstream);
     if (note.error !== null) countFailure(upstream, note.error);
-    const hasAnswered = note === answeringCall(record);
+    const hasAnswered = note === answering;
     count(upstream, {
       status: note.status,
       durationMs: note.durationMs,

@@ -76,7 +76,7 @@ export function prefixOf({ matches }: HttpRule | GrpcRule): string | null {
   return prefixes.size === 1 && only !== null ? decoded(only) : null;
 }
 
-/** What the schemas leave open. The API server checks most of it too, but a folder has none. */
+/** Checks that the schemas do not make. A cluster's API server makes most of them too, but a folder has none. */
 export function faultOf(filters: readonly RouteFilter[], above: string, prefix: string | null): FilterFault | null {
   for (const [index, { urlRewrite, requestRedirect, requestMirror }] of filters.entries()) {
     const at = `${above}.filters[${index}]`;

@@ -1,4 +1,4 @@
-// The rule by which sidecars call a mesh service: its host names, and its routes if it has any. All callers share it.
+// The routing rule for calls to a mesh service, with its host names and routes. All callers share it.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';

@@ -15,7 +15,7 @@ interface Source {
   readonly payload: Buffer;
 }
 
-/** A text says why there is no record. */
+/** A string is the reason why there is no record. */
 type Outcome = { readonly topic: string; readonly message: Message } | string;
 
 export function recordBuilder(spec: z.infer<typeof kafkaMqttSchema.spec>): (source: Source) => Outcome {
