@@ -18,6 +18,7 @@ import { onShutdown } from '#proxy/process/shutdown.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startStandInServices } from '#test/support/stand-in-services.ts';
+import { loadRouter } from '#test/support/router.ts';
 import { exampleRequests, isRoutine, routeLines } from './start-lines.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -77,7 +78,7 @@ export async function start(
     if (!/\((?:NoProxy|NoGateway)\)/.test(line)) print(line);
   };
   const log = createLogger({ level: 'warn', format: 'text' });
-  const operator = run.use(await startOperator(settings, { log, print: printStatus }));
+  const operator = run.use(await startOperator(settings, { loadRouter, log, print: printStatus }));
 
   const ports = listenerPorts(operator);
   for (const port of ports) {

@@ -8,6 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
+import type { Explain } from './commands/explain-request.ts';
 import type { Terminal } from './commands/terminal.ts';
 
 const usage = `easegress: a service gateway
@@ -135,7 +136,7 @@ async function runOperatorCommand(argv: readonly string[]): Promise<number> {
   const settings = readOperatorSettings(argv.map(longFlag), process.env);
   await speak(settings);
   const { runOperator } = await import('./main.ts');
-  await runOperator(settings);
+  await runOperator(settings, loadRouter);
   return 0;
 }
 
@@ -182,8 +183,11 @@ async function showTop(argv: readonly string[]): Promise<number> {
 /** The objects are compiled by one half and the question is answered by the other. */
 async function explainRequest(argv: readonly string[]): Promise<number> {
   const { explainCommand } = await import('./commands/explain.ts');
-  const { explain } = await import('#proxy/data-plane/explain.ts');
-  return explainCommand(argv, terminal, explain);
+  return explainCommand(argv, terminal, await loadRouter());
+}
+
+async function loadRouter(): Promise<Explain> {
+  return (await import('#proxy/data-plane/explain.ts')).explain;
 }
 
 /** Reports missing settings for connecting to the operator, before anything starts. */
@@ -219,6 +223,7 @@ async function runBoth(argv: readonly string[]): Promise<number> {
     ...own,
     files,
     ingress,
+    loadRouter,
     proxy: settings,
     runnerFlags: policyFlags(settings),
   });

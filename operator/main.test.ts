@@ -18,6 +18,7 @@ import { startOperator, type Operator } from './main.ts';
 import { startControl } from './startup/control.ts';
 import { folderSource } from './startup/open-source.ts';
 import { systemClock } from '#proxy/process/clock.ts';
+import { loadRouter } from '#test/support/router.ts';
 import { readOperatorSettings } from './settings/settings.ts';
 import { openWriting } from './status/writing/open-writing.ts';
 
@@ -67,7 +68,7 @@ function operator(print: (line: string) => void = () => {}): Promise<Operator> {
     '--admin',
     '127.0.0.1:0',
   ];
-  return startOperator(readOperatorSettings([...flags, '--debug-port', '0'], {}), { log: silent, print });
+  return startOperator(readOperatorSettings([...flags, '--debug-port', '0'], {}), { loadRouter, log: silent, print });
 }
 
 async function page(port: number, path: string): Promise<string> {
@@ -77,7 +78,7 @@ async function page(port: number, path: string): Promise<string> {
 describe('an operator over files', () => {
   it('does not start without its folder, because proxies would drop what they have', async () => {
     const flags = ['--files', join(dir, 'missing'), '--state-dir', join(dir, 'state'), '--listen', '127.0.0.1:0'];
-    const started = startOperator(readOperatorSettings(flags, {}), { log: silent, print: () => {} });
+    const started = startOperator(readOperatorSettings(flags, {}), { loadRouter, log: silent, print: () => {} });
     await expect(started).rejects.toThrow('missing (ENOENT); create the folder or correct --files');
   });
 
@@ -136,6 +137,7 @@ describe('an operator over files', () => {
     const publishing = Promise.withResolvers<void>();
     const asked = Promise.withResolvers<void>();
     const started = startOperator(settings, {
+      loadRouter,
       log: silent,
       print: () => {},
       async control(options) {

@@ -11,6 +11,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
 import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
+import type { LoadRouter } from './commands/explain-request.ts';
 import { openCluster } from './kubernetes/open-cluster.ts';
 import type { PushServer } from './publish/server.ts';
 import { registerAnnouncementMetrics } from './registries/announce/metrics.ts';
@@ -51,6 +52,8 @@ export interface Operator extends AsyncDisposable {
 }
 
 export interface OperatorOptions {
+  /** The console explains requests with the router that serves them. */
+  readonly loadRouter: LoadRouter;
   readonly log?: Log;
   readonly print?: (line: string) => void;
   /** Aborts a start that is waiting for the initial sync. */
@@ -60,7 +63,7 @@ export interface OperatorOptions {
 }
 
 /** Resolves when proxies can connect. */
-export async function startOperator(settings: OperatorSettings, options: OperatorOptions = {}): Promise<Operator> {
+export async function startOperator(settings: OperatorSettings, options: OperatorOptions): Promise<Operator> {
   await using run = new AsyncDisposableStack();
   const processLog = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   const api = await prepareAdminApi(settings.apiAddr, processLog);
@@ -101,7 +104,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const announcePolicy = announcePolicyOf(registries.policy, settings);
   registerAnnouncementMetrics(metrics, run.use(openAnnouncements(control, kit, announcePolicy)));
   openMonitoring(settings, fleet, parts);
-  const consoleLink = await openOperatorConsole(settings, parts);
+  const consoleLink = await openOperatorConsole(settings, options.loadRouter, parts);
   run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }));
 
   const { yields } = fleet;
@@ -158,11 +161,15 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, 
 }
 
 /** Returns the link to the console, or null if it is off. */
-async function openOperatorConsole(settings: OperatorSettings, kit: FleetKit): Promise<string | null> {
+async function openOperatorConsole(
+  settings: OperatorSettings,
+  loadRouter: LoadRouter,
+  kit: FleetKit,
+): Promise<string | null> {
   const { client, control, admin, metrics, log, run } = kit;
   if (settings.console === null) return null;
   const now = (): number => client?.serverClock.now() ?? Date.now();
-  const source = { control, portOffset: 0, now };
+  const source = { control, loadRouter, portOffset: 0, now };
   const access =
     client === null ? null : await openCluster(settings.kubeconfig, process.env, Date.now, settings.context);
   const cluster = access === null ? null : { access, proxyNamespace: settings.podNamespace };
@@ -172,7 +179,7 @@ async function openOperatorConsole(settings: OperatorSettings, kit: FleetKit): P
 }
 
 /** `easegress operator`: runs until a signal asks it to shut down. */
-export async function runOperator(settings: OperatorSettings): Promise<void> {
+export async function runOperator(settings: OperatorSettings, loadRouter: LoadRouter): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
@@ -180,7 +187,7 @@ export async function runOperator(settings: OperatorSettings): Promise<void> {
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));
   const { signal } = shutdown;
   try {
-    await using operator = await startOperator(settings, { log, signal });
+    await using operator = await startOperator(settings, { loadRouter, log, signal });
     if (operator.consoleLink !== null) announceConsole(operator.consoleLink, settings.logFormat, log);
     if (!signal.aborted)
       await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));

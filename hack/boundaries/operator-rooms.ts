@@ -5,7 +5,7 @@ import { contract, filterSchemas, type Room } from './room.ts';
 export const operatorRooms: Readonly<Record<string, Room>> = {
   // Translates annotations of ingress-nginx into fields of our own pipelines.
   'operator/nginx': {
-    rooms: ['proxy/variables/text.ts', 'proxy/passwords/password-hash.ts', ...filterSchemas, ...contract],
+    rooms: [...filterSchemas, ...contract],
     pure: true,
   },
   // Translates the Ingresses of Knative into rules and weighted backends.
@@ -114,7 +114,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/registries': {
     rooms: [
       'operator/status/writing/event-body.ts',
-      'proxy/upstream/resolver.ts',
       'operator/compile',
       'operator/kubernetes',
       'operator/resources',
@@ -187,7 +186,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/console/token-sign-in.ts',
       'operator/publish',
       'operator/store',
-      'proxy/mqtt/store/topics.ts',
       ...contract,
     ],
     packages: ['zod'],
@@ -217,7 +215,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       ...contract,
     ],
   },
-  'operator/why/router.ts': { rooms: ['operator/commands', 'proxy/data-plane/explain.ts'] },
   'operator/commands': {
     rooms: [
       'operator/console',
@@ -259,7 +256,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/console/page-build.ts': { rooms: [], packages: ['esbuild'] },
   'operator/console/page-files.ts': { rooms: ['operator/console/page-build.ts'] },
   // Opens what the operator consists of, one file for each part.
-  'operator/startup': { rooms: ['operator', 'proxy/upstream/connect-policy.ts', 'proxy/process', 'proxy/primitives'] },
+  'operator/startup': { rooms: ['operator', 'proxy/process', 'proxy/primitives'] },
   'operator/startup/mesh-accounts.ts': { rooms: ['operator', ...contract] },
   'operator/startup/open-mesh-identity.ts': { rooms: ['operator', 'proxy/process', ...contract] },
   'operator/startup/open-functions.ts': { rooms: ['operator', 'proxy/process', ...contract] },
@@ -316,7 +313,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/settings': {
     rooms: [
       'operator/admission/injection/options.ts',
-      'proxy/upstream/connect-policy.ts',
       'operator/console/local-guard.ts',
       'operator/gateways/options.ts',
       'operator/knative/options.ts',

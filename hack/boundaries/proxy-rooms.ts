@@ -19,14 +19,14 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/mqtt/store': { rooms: ['proxy/primitives'] },
   // The store that several proxies share.
   'proxy/mqtt/redis': {
-    rooms: ['proxy/mqtt/store', 'proxy/process/log.ts', 'proxy/upstream/outbound.ts'],
+    rooms: ['proxy/mqtt/store', 'proxy/primitives', 'proxy/process/log.ts', 'proxy/upstream/outbound.ts'],
     packages: ['ioredis'],
   },
   // MQTT over WebSocket: turns a request of an HTTP route into a byte stream for the broker.
   'proxy/mqtt/websocket': { rooms: ['proxy/exchange', 'proxy/mqtt/broker-types.ts', 'proxy/pipeline'] },
   // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
   'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
-  'proxy/mqtt/packet-pipelines.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
+  'proxy/mqtt/packet-pipelines.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline', 'proxy/primitives'] },
   'proxy/mqtt/packet-request.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
   // WebAssembly modules that others have written.
   'proxy/wasm': { rooms: [] },
@@ -144,7 +144,6 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
       'proxy/process',
       'proxy/records/record.ts',
       'proxy/router',
-      'proxy/upstream/connect-policy.ts',
       'proxy/upstream/outbound.ts',
       ...contract,
     ],
@@ -241,7 +240,6 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
       'proxy/process',
       'proxy/settings.ts',
       'proxy/sources',
-      'proxy/upstream/connect-policy.ts',
       'proxy/upstream/outbound.ts',
       ...contract,
     ],

@@ -1,7 +1,7 @@
 // The rows of MQTT sessions on the page of limits.
 
 import { DEFAULT_STORE_LIMITS as limits } from '#proxy/mqtt/store/store.ts';
-import { MAX_TOPIC_LEVELS } from '#proxy/mqtt/store/topics.ts';
+import { MAX_TOPIC_LEVELS } from '#proxy/primitives/mqtt-topics.ts';
 
 type Format = (value: number) => string;
 

@@ -11,6 +11,9 @@ import { callsOf, type FunctionCall } from './function-calls.ts';
 /** `listener` is the name of a unit. */
 export type Explain = (units: ReadonlyMap<string, AnyUnit>, listener: string, question: Question) => Explanation;
 
+/** Loads the proxy's router with the first question, so that an idle operator does not hold it. */
+export type LoadRouter = () => Promise<Explain>;
+
 interface Place {
   readonly host: string;
   readonly port: number | null;

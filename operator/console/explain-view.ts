@@ -19,10 +19,10 @@ export const explainBody = z.object({
 const hiddenAnswer = 'The request goes to an object that you may not get.';
 
 export async function explainRequest(context: ViewContext, body: z.infer<typeof explainBody>): Promise<ExplainResult> {
-  const { control, portOffset, rights } = context;
+  const { control, loadRouter, portOffset, rights } = context;
   const headers = body.headers.map(([name, value]) => `${name}: ${value}`);
   const question = { url: body.url, method: body.method || 'GET', headers, ip: body.ip || '127.0.0.1' };
-  const why = await explainWhy({ ...control, portOffset }, question);
+  const why = await explainWhy({ ...control, loadRouter, portOffset }, question);
   if ('bad' in why) throw new Refusal(400, `Cannot read the ${why.bad.field}: ${why.bad.message}`);
 
   const claims = why.claims

@@ -1,9 +1,11 @@
 // What the views of the console read.
 
+import type { LoadRouter } from '#operator/commands/explain-request.ts';
 import type { Control } from '#operator/startup/control.ts';
 
 export interface ConsoleSource {
   readonly control: Control;
+  readonly loadRouter: LoadRouter;
   /** What the proxy in the same process adds to the ports of listeners. */
   readonly portOffset: number;
   /** Milliseconds since 1970. */

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { ApiError, type Call } from '#operator/admin-api/route.ts';
 import { mqttApiLimits as most, type MqttAction } from '#proxy/contract/mqtt-questions.ts';
-import { isTopicName, MAX_TOPIC_LEVELS } from '#proxy/mqtt/store/topics.ts';
+import { isTopicName, MAX_TOPIC_LEVELS } from '#proxy/primitives/mqtt-topics.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 
 const maxStringBytes = 65_535;

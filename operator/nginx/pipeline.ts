@@ -3,8 +3,7 @@
 //   entrance ─▶ server steps ─▶ steps, rewrite ─▶ limits ─▶ access ─▶ request headers ─┬─▶ proxy ──┬─▶ errors ─▶ default backend
 //                                                                                      └─▶ canary ─┘
 
-import type { Action, Step } from '#proxy/filters/schemas.ts';
-import { literal, variablesIn } from '#proxy/variables/text.ts';
+import { literal, variablesIn, type Action, type Step } from '#proxy/filters/schemas.ts';
 import { type AccessPlace, addAccess } from './access.ts';
 import { affinityFields } from './features/balancing.ts';
 import { canaryChoice, canaryPool } from './features/canaries.ts';

@@ -1,6 +1,6 @@
 // Variables in annotations. Most are those of the proxy; the rest describe the Ingress and are known at compile time.
 
-import { isBuiltIn, variablesIn } from '#proxy/variables/text.ts';
+import { isBuiltIn, variablesIn } from '#proxy/filters/schemas.ts';
 import type { Keys } from './keys.ts';
 
 export const placeVariables = [

@@ -5,7 +5,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { createResolver, type Resolver } from '#proxy/upstream/resolver.ts';
+import { createResolver, type Resolver } from '#proxy/primitives/resolver.ts';
 import type { DiscoveredAddress } from '#operator/resources/registry/discovered-service.ts';
 import type { Instance } from './driver.ts';
 import { mostInstances } from './instances.ts';

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import { cidrField } from '#proxy/primitives/fields.ts';
 import { oneOf } from '#proxy/process/flags.ts';
-import { type ConnectPolicy, connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
+import { type ConnectPolicy, connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 
 const off = oneOf('true', 'false')
   .transform((text) => text === 'true')

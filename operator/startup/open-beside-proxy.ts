@@ -5,6 +5,7 @@ import type { Admin } from '#proxy/process/admin.ts';
 import type { Log, LogLevel } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
+import type { LoadRouter } from '#operator/commands/explain-request.ts';
 import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
 import { soleLeadership } from '#operator/kubernetes/leadership.ts';
@@ -13,7 +14,7 @@ import { registerRegistryMetrics } from '#operator/registries/metrics.ts';
 import { adminApiFields } from '#operator/settings/admin-api.ts';
 import { consoleSettingsSchema } from '#operator/settings/console.ts';
 import type { Address } from '#operator/settings/optional-address.ts';
-import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { startControl, type Control } from './control.ts';
 import { registerPages } from './debug-pages.ts';
 import { prepareAdminApi } from './open-admin-api.ts';
@@ -30,6 +31,7 @@ export interface BesideProxyOptions {
   readonly apiAddr: Address | null;
   readonly files: string;
   readonly ingress: IngressOptions;
+  readonly loadRouter: LoadRouter;
   readonly proxy: {
     readonly logLevel: LogLevel;
     readonly logFormat: 'json' | 'text';
@@ -48,7 +50,7 @@ export interface BesideProxy extends AsyncDisposable {
 
 export async function openBesideProxy(options: BesideProxyOptions): Promise<BesideProxy> {
   await using run = new AsyncDisposableStack();
-  const { files, ingress } = options;
+  const { files, ingress, loadRouter } = options;
   const { logLevel, logFormat, portOffset } = options.proxy;
   const api = await prepareAdminApi(options.apiAddr, createLogger({ level: logLevel, format: logFormat }));
   const { log } = api;
@@ -71,7 +73,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
   const announcements = run.use(
     openAnnouncements(control, { client: null, cluster: null, leadership: soleLeadership, log }),
   );
-  const source = { control, portOffset, now: () => Date.now() };
+  const source = { control, loadRouter, portOffset, now: () => Date.now() };
   const web =
     options.console === null ? null : run.use(await openConsole(options.console, { source, cluster: null, log }));
   if (web !== null) announceConsole(web.link, logFormat, log);

@@ -12,6 +12,7 @@ import {
   isServed,
   placeOf,
   type ListenerAnswer,
+  type LoadRouter,
   type Request,
 } from '#operator/commands/explain-request.ts';
 import { claimingKinds, claimsByObject } from '#operator/commands/host-claims.ts';
@@ -20,7 +21,6 @@ import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import { originsOf } from './origins.ts';
-import { loadRouter } from './router.ts';
 import { stepsOf, summaryOf } from './steps.ts';
 import type { BadInput, Why, WhyAnswer, WhyQuestion } from './types.ts';
 
@@ -29,6 +29,7 @@ export interface WhyKit {
   readonly compiling: CompilerOptions;
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
   readonly store: { list(kind: string): readonly RawObject[] };
+  readonly loadRouter: LoadRouter;
   /** What the proxy in this process adds to all ports. A URL may then name either port. */
   readonly portOffset?: number;
 }
@@ -40,7 +41,7 @@ const maxHeaderText = 32_768;
 export async function explainWhy(kit: WhyKit, question: WhyQuestion): Promise<Why | { bad: BadInput }> {
   const request = requestOf(question);
   if ('bad' in request) return request;
-  const explain = await loadRouter();
+  const explain = await kit.loadRouter();
   const units = kit.compiler.units();
   const all = new Map<string, AnyUnit>();
   for (const [name, { unit }] of units) all.set(name, unit);

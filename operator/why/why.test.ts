@@ -9,6 +9,7 @@ import { folderSource } from '#operator/startup/open-source.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
 import { manifest } from '#test/support/manifests.ts';
+import { loadRouter } from '#test/support/router.ts';
 import { explainWhy } from './explain.ts';
 import { readSample } from './requests.ts';
 import type { WhyAnswer } from './types.ts';
@@ -47,7 +48,7 @@ afterAll(async () => {
 });
 
 async function answerTo(url: string): Promise<WhyAnswer | undefined> {
-  const why = await explainWhy(control, { url });
+  const why = await explainWhy({ ...control, loadRouter }, { url });
   return 'bad' in why ? undefined : why.answers[0];
 }
 
@@ -68,7 +69,7 @@ it('says that no certificate covers a host', async () => {
 });
 
 it('says why an Ingress of another class does not serve its host', async () => {
-  expect(await explainWhy(control, { url: 'foreign.test' })).toMatchObject({
+  expect(await explainWhy({ ...control, loadRouter }, { url: 'foreign.test' })).toMatchObject({
     claims: [{ object: { name: 'c' }, reasons: [expect.stringContaining('belongs to the controller "x.io/y"')] }],
   });
 });

@@ -9,7 +9,7 @@ import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { newTicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { SeriesPages, pageBytes } from '#proxy/process/series.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { pipelineText, scriptedFilter, type Life, type Script } from '#test/support/pipeline-kit.ts';

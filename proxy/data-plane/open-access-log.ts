@@ -10,7 +10,7 @@ import type { AccessLogTuning } from '#proxy/records/access-log-settings.ts';
 import { LogRotation } from '#proxy/records/log-rotation.ts';
 import { LogWriter } from '#proxy/records/log-writer.ts';
 import type { SharedArena } from '#proxy/threads/shared-arena.ts';
-import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 
 export interface AccessLogStart {

@@ -21,7 +21,7 @@ import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { isLarge, trimHeap } from '#proxy/process/trim.ts';
 import { addOne, meterOf, type SeriesHandle, SeriesPages, threadCell, tunnelCells } from '#proxy/process/series.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
-import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { IdleConnections } from '#proxy/upstream/idle.ts';
 import { MeshClient } from '#proxy/upstream/mesh-client.ts';
 import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { EndpointsContent, Unit, UpstreamContent } from '#proxy/contract/units.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { endpointsUnit, upstreamUnit } from '#test/support/units.ts';
 import { Upstreams } from './upstreams.ts';

@@ -56,6 +56,10 @@ export { mockRuleSchema } from './mock/schema.ts';
 export { rateLimiterSchema } from './rate-limiter/schema.ts';
 export { stringMatcherSchema } from './string-matcher-schema.ts';
 export { checkPool } from './pool-rules.ts';
+export { checkRate, rateFields, rateOf } from './rate-schema.ts';
+// The formats of fields that the operator fills in when it translates annotations.
+export { hashFault, isHash } from '#proxy/passwords/password-hash.ts';
+export { isBuiltIn, literal, variablesIn } from '#proxy/variables/text.ts';
 
 // A list of different schemas: each `check` takes what its own `spec` has parsed, which only the caller can promise.
 const list = [
@@ -112,5 +116,3 @@ function findBackendPoolFilter(): FilterSchema {
   if (only === undefined || others.length > 0) throw new Error('exactly one filter must set `servesBackendPools`');
   return only;
 }
-
-export { checkRate, rateFields, rateOf } from './rate-schema.ts';

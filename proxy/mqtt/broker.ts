@@ -9,7 +9,7 @@ import { ask, type BrokerContext } from './connection/context.ts';
 import { RateWindow } from './connection/rate-window.ts';
 import { Turns } from './connection/turns.ts';
 import type { Message, Store, StoreOptions } from './store/store.ts';
-import { isTopicName } from './store/topics.ts';
+import { isTopicName } from '#proxy/primitives/mqtt-topics.ts';
 import { code } from './wire/codes.ts';
 import { PublishEncoder } from './wire/encode-publish.ts';
 

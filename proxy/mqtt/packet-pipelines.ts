@@ -10,7 +10,7 @@ import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { RareWarning, type Warn } from '#proxy/pipeline/rare-warning.ts';
 import type { Client, PacketHooks, Refusal, Verdict } from './broker-types.ts';
 import { packetContext, type PacketFacts } from './packet-request.ts';
-import { splitShared } from './store/topics.ts';
+import { splitShared } from '#proxy/primitives/mqtt-topics.ts';
 
 /** `current` is null while the pipeline is missing or broken. */
 interface Slot {

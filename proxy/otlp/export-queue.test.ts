@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
 import type { Collector } from '#proxy/contract/collector.ts';
-import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { serveLocally } from '#test/support/spans.ts';
 import { testAuthority } from '#test/support/tls.ts';

@@ -5,7 +5,7 @@ import { Agent as HttpAgent, request as requestPlainly, type ClientRequest, type
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body } from '#proxy/exchange/exchange.ts';
-import type { ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { WorkerBodies } from './bodies.ts';
 import type { FetchMessage, ToWorker } from './worker/messages.ts';

@@ -7,7 +7,7 @@
 
 import { Worker } from 'node:worker_threads';
 import type { FunctionContent, RunnerFailure } from '#proxy/contract/function-unit.ts';
-import type { ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { WorkerBodies } from './bodies.ts';
 import type { Call, CallHolder } from './call.ts';
 import { FetchBroker } from './fetch-broker.ts';

@@ -19,7 +19,7 @@ import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import type { ProxySelf } from '#proxy/sources/stream-conversation.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
 import { streamSource } from '#proxy/sources/stream.ts';
-import { connectPolicyOf } from '#proxy/upstream/connect-policy.ts';
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { Functions } from './functions.ts';
 import { registerRunnerMetrics } from './metrics.ts';
 import { parentLog, parentSource } from './parent-source.ts';

@@ -1,9 +1,10 @@
 // Tracks the DNS names that the table's upstreams use, so that the main thread resolves exactly those. Names are
 // reference-counted, because the cost of a change must not grow with the table.
 
+import { isIP } from 'node:net';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { upstreamContent } from '#proxy/contract/units.ts';
-import { namesOf, type Resolver } from '#proxy/upstream/resolver.ts';
+import type { Resolver } from '#proxy/primitives/resolver.ts';
 
 export class NamesInUse {
   private readonly byUnit = new Map<string, readonly string[]>();
@@ -46,5 +47,6 @@ export class NamesInUse {
 export function namesOfUnit(unit: WireUnit): readonly string[] {
   if (unit.kind !== 'upstream') return [];
   const parsed = upstreamContent.safeParse(unit.content);
-  return parsed.success ? [...new Set(namesOf(parsed.data))] : [];
+  const hosts = parsed.success ? parsed.data.servers.map(({ host }) => host) : [];
+  return [...new Set(hosts.filter((host) => isIP(host) === 0))];
 }

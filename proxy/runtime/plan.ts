@@ -3,7 +3,7 @@
 
 import type { Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import type { SeriesTable } from '#proxy/process/series-table.ts';
-import type { Resolver } from '#proxy/upstream/resolver.ts';
+import type { Resolver } from '#proxy/primitives/resolver.ts';
 import type { Addresses } from './addresses.ts';
 import type { FilterEvents } from './filter-events.ts';
 import { namesOfUnit, type NamesInUse } from './names.ts';

@@ -3,7 +3,7 @@ import { largestBatchLimits, usualBatchLimits } from '#proxy/contract/tracing.ts
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { requestTo } from '#test/support/traffic.ts';
 import { policyOf } from './policy.ts';

@@ -3,7 +3,7 @@
 
 import { ExportQueue } from '#proxy/otlp/export-queue.ts';
 import type { Log } from '#proxy/process/log.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Destination, Service } from './policy.ts';
 import { spanClient, spansPerDatagram } from './span-client.ts';

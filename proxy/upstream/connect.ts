@@ -16,7 +16,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import { authorityFault, readKeyPair } from '#proxy/primitives/crypto/key-pair.ts';
 import { tieTransport } from '#proxy/http/socket-events.ts';
 import { expectAltNames, type IdentityCheck } from './alt-names.ts';
-import type { ConnectPolicy } from './connect-policy.ts';
+import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
 
 export const connectTimeoutMs = 10_000;

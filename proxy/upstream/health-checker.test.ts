@@ -3,7 +3,7 @@ import type { HealthContent, ProbeContent } from '#proxy/contract/balancing.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
-import { allowAll, clusterConnectPolicy } from './connect-policy.ts';
+import { allowAll, clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { HealthChecker } from './health-checker.ts';
 
 const plain: ProbeContent = {

@@ -9,7 +9,7 @@ import { endpointServers } from './endpoint-servers.ts';
 import { runProbe } from './health-probe.ts';
 import type { UpstreamKit } from './kit.ts';
 import { endpointOf } from './pool.ts';
-import type { Addresses } from './resolver.ts';
+import type { Addresses } from '#proxy/primitives/resolver.ts';
 import { createUpstream } from './upstream-instance.ts';
 
 /** Per pool. Further checks wait for their turn. */

@@ -4,7 +4,7 @@ import type { Ejection, ServerFailures } from '#proxy/threads/thread-messages.ts
 import { withdrawalMs } from './awaited.ts';
 import { looksUntilStalled } from './call.ts';
 import { type ConnectKit, connectTimeoutMs } from './connect.ts';
-import type { ConnectPolicy } from './connect-policy.ts';
+import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { type Clock, DeadlineQueue } from './deadlines.ts';
 import { FailureTally } from './failure-tally.ts';
 import type { IdleConnections } from './idle.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from './connect-policy.ts';
+import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from './outbound.ts';
 
 let server: Server;

@@ -6,7 +6,7 @@ import { lookup } from 'node:dns';
 import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
-import type { ConnectPolicy } from './connect-policy.ts';
+import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts have a few KB. */

@@ -8,7 +8,7 @@ import { testAuthority } from '#test/support/tls.ts';
 import { TestUpstreams } from '#test/support/test-upstream.ts';
 import { Answer, makeRequest } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
-import { allowAll } from './connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { DeadlineQueue } from './deadlines.ts';
 import { IdleBudget } from './idle.ts';
 import { EndpointPool } from './pool.ts';

@@ -4,7 +4,7 @@ import { answer, type RawOrigin, startRawOrigin } from '#test/support/raw-origin
 import { TestUpstreams } from '#test/support/test-upstream.ts';
 import { ask, textBody } from '#test/support/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/upstream-content.ts';
-import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from './connect-policy.ts';
+import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { UpstreamSlot } from './slot.ts';
 import { createUpstream } from './upstream-instance.ts';
 

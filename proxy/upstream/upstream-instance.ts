@@ -26,7 +26,7 @@ import { Logins, logsIn } from './logins.ts';
 import { noMeshCertificate } from './mesh-client.ts';
 import { byKey, type KeyedPool, sameTls } from './pool-keys.ts';
 import { RelayedPool } from './relayed-pool.ts';
-import type { Addresses } from './resolver.ts';
+import type { Addresses } from '#proxy/primitives/resolver.ts';
 import type { RetryOwner } from './retry.ts';
 import { Policies, type SharedCounters } from './policies.ts';
 import { RetryBudget } from './retry-budget.ts';

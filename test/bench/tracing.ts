@@ -8,7 +8,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
 import { Tracing } from '#proxy/tracing/tracing.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { measuredOn } from '#test/support/figures.ts';
 import { serveLocally } from '#test/support/spans.ts';

@@ -13,6 +13,7 @@ import { runCommand } from '#test/support/run-command.ts';
 import { inline } from '#test/support/tls-manifests.ts';
 import { createAuthority, issueServer } from '#proxy/primitives/crypto/certificate.ts';
 import { startWorld, type World } from '#test/support/world.ts';
+import { loadRouter } from '#test/support/router.ts';
 
 const run = new AsyncDisposableStack();
 const secret = '6d79736563726574';
@@ -100,7 +101,8 @@ describe('access', () => {
 
   it('slows down only the person whose requests take too much CPU time', async () => {
     let cpuMs = 0;
-    using views = new Views({ control: world.control, portOffset: 0, now: Date.now }, 'files', () => (cpuMs += 60_000));
+    const source = { control: world.control, loadRouter, portOffset: 0, now: Date.now };
+    using views = new Views(source, 'files', () => (cpuMs += 60_000));
     const search = (name: string, q: string) =>
       views.answer(
         { method: 'GET', path: '/api/routes', query: new URLSearchParams({ q }), body: null },

@@ -10,6 +10,7 @@ import { until } from '#test/support/fleet.ts';
 import { manifest, pipeline, proxying, route, server } from '#test/support/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/world.ts';
+import { loadRouter } from '#test/support/router.ts';
 
 const parts = new AsyncDisposableStack();
 let world: World;
@@ -45,7 +46,7 @@ async function sample(question: SampleQuestion): Promise<Sample> {
 }
 
 async function why(question: WhyQuestion): Promise<Why> {
-  const result = await explainWhy(world.control, question);
+  const result = await explainWhy({ ...world.control, loadRouter }, question);
   if ('bad' in result) throw new Error(result.bad.message);
   return result;
 }
@@ -143,7 +144,7 @@ describe('explanations', () => {
 
   it('take the host from a Host header, and a port with the offset of the proxy', async () => {
     const question = { url: `localhost:${port + 7}/`, method: 'post', headers: ['', 'host: b.test'] };
-    expect(await explainWhy({ ...world.control, portOffset: 7 }, question)).toMatchObject({
+    expect(await explainWhy({ ...world.control, loadRouter, portOffset: 7 }, question)).toMatchObject({
       method: 'POST',
       answers: [{ url: 'http://b.test/', isServed: true }],
     });
@@ -157,7 +158,7 @@ describe('explanations', () => {
     ['headers', { url: 'a.test', headers: ['Bearer canary'] }],
     ['headers', { url: 'a.test', headers: Array.from({ length: 101 }, () => 'A: 1') }],
   ])('name the field %s if it is wrong', async (field, question) => {
-    const result = await explainWhy(world.control, question);
+    const result = await explainWhy({ ...world.control, loadRouter }, question);
     expect(result).toMatchObject({ bad: { field } });
     expect(JSON.stringify(result)).not.toContain('canary');
   });

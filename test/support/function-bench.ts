@@ -12,7 +12,7 @@ import { cellOf, type Counted } from '#proxy/filters/function/metrics.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { pipelineText, testContext, TestKit, testRequest } from './pipeline-kit.ts';

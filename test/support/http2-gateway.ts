@@ -5,7 +5,7 @@ import { proxy } from '#proxy/filters/proxy/filter.ts';
 import { connectionLimits, type ConnectionLimits } from '#proxy/http/limits.ts';
 import { openListener } from '#proxy/listeners/listener.ts';
 import { listenerContent } from './listener-content.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { createUpstream, type UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
 import { RequestWorld, type WorldText } from './request-world.ts';
 import { upstreamContentOf, type UpstreamServer } from './upstream-content.ts';

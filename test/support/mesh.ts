@@ -13,6 +13,7 @@ import { logTo, type Log } from '#proxy/process/log.ts';
 import { startSidecar, type Sidecar } from '#proxy/sidecar/main.ts';
 import { readSidecarSettings, sidecarSettingsSchema } from '#proxy/sidecar/settings.ts';
 import { until } from './fleet.ts';
+import { loadRouter } from './router.ts';
 
 export interface CallOptions {
   readonly method?: string;
@@ -105,7 +106,7 @@ export class Mesh implements AsyncDisposable {
     const ports = ['--listen', `127.0.0.1:${this.pushPort}`, '--admin', '127.0.0.1:0'];
     const settings = readOperatorSettings([...folders, ...ports, ...this.operatorFlags], {});
     const print = (line: string): void => this.note(line);
-    this.running = await startOperator(settings, { log: this.logOf('operator'), print });
+    this.running = await startOperator(settings, { loadRouter, log: this.logOf('operator'), print });
     this.pushPort = this.running.push.port;
   }
 

@@ -17,7 +17,7 @@ import { type PipelineKit, buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import { DataStores } from '#proxy/shared-data/stores.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { FakeClock } from './fake-clock.ts';

@@ -1,7 +1,7 @@
 // An upstream on real sockets with a fake clock, and its disposal.
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
-import { allowAll, type ConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { allowAll, type ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import type { UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
 import { createUpstream } from '#proxy/upstream/upstream-instance.ts';
 import { FakeClock } from './fake-clock.ts';

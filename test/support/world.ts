@@ -23,6 +23,7 @@ import { logTo, type Log, type LogLevel } from '#proxy/process/log.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { ask, get, type Answer } from './answers.ts';
 import { portStep, reservePort } from './ports.ts';
+import { loadRouter } from './router.ts';
 
 export type Via = 'stream' | 'in-process';
 
@@ -131,7 +132,11 @@ export class World implements AsyncDisposable {
         ...operatorFlags,
       };
       const listen = `127.0.0.1:${this.operatorPort}`;
-      this.operator = await startOperator(readOperatorSettings(argv({ ...flags, listen }), {}), { log, print });
+      this.operator = await startOperator(readOperatorSettings(argv({ ...flags, listen }), {}), {
+        loadRouter,
+        log,
+        print,
+      });
       this.running = this.operator.control;
     }
     const { store, statuses } = this.running;

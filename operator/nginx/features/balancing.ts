@@ -1,6 +1,6 @@
 // Which Pod gets a request: balancers, hashing and cookie affinity.
 
-import { variablesIn } from '#proxy/variables/text.ts';
+import { variablesIn } from '#proxy/filters/schemas.ts';
 import { differs, type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
 import type { Fields, Route } from '../route.ts';

@@ -1,6 +1,6 @@
 // `auth-type: basic` as a Validator. Findings give line numbers of the Secret, never its content.
 
-import { hashFault, isHash } from '#proxy/passwords/password-hash.ts';
+import { hashFault, isHash } from '#proxy/filters/schemas.ts';
 import type { Keys } from '../keys.ts';
 import type { FilterFields } from '../route.ts';
 import { quoted } from '../values.ts';

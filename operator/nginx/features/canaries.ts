@@ -1,8 +1,7 @@
 // A canary is a second Ingress with the same host and path, whose backend gets some of the requests. It has no routes of its
 // own: the pipeline of the stable Ingress chooses between the two backends, so its protections apply to both.
 
-import type { Condition, Step } from '#proxy/filters/schemas.ts';
-import { literal } from '#proxy/variables/text.ts';
+import { literal, type Condition, type Step } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Annotations, Keys } from '../keys.ts';
 import type { Fields, Route } from '../route.ts';

@@ -1,8 +1,7 @@
 // Options of the controller's ConfigMap that no annotation corresponds to.
 
-import type { Action, Condition } from '#proxy/filters/schemas.ts';
 import { quoteRegexp } from '#proxy/primitives/regexp.ts';
-import { literal } from '#proxy/variables/text.ts';
+import { literal, type Action, type Condition } from '#proxy/filters/schemas.ts';
 import type { Feature } from '../feature.ts';
 import type { Keys } from '../keys.ts';
 import { requestHeader, responseHeader, type Route } from '../route.ts';

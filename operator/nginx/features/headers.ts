@@ -1,8 +1,7 @@
 // Headers of requests and responses, including those that ingress-nginx sets without being asked.
 
-import type { Action } from '#proxy/filters/schemas.ts';
 import { quoteRegexp } from '#proxy/primitives/regexp.ts';
-import { literal } from '#proxy/variables/text.ts';
+import { literal, type Action } from '#proxy/filters/schemas.ts';
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
 import { requestHeader, responseHeader, type Route } from '../route.ts';

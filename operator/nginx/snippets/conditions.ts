@@ -1,8 +1,7 @@
 // Conditions of `if` and `location`, and their regular expressions.
 
-import type { Condition, Step } from '#proxy/filters/schemas.ts';
 import { compile, quoteRegexp } from '#proxy/primitives/regexp.ts';
-import { literal } from '#proxy/variables/text.ts';
+import { literal, type Condition, type Step } from '#proxy/filters/schemas.ts';
 import { fromPcre, regexpProblem } from '../values.ts';
 import { assign, type Location, state } from './model.ts';
 import type { Directive } from './parser.ts';

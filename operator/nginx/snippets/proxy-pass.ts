@@ -1,10 +1,9 @@
 // `proxy_pass` and `set $proxy_upstream_name`. The server must be known when the snippet is read, so a request can never
 // choose it. The compiler decides whether the Ingress may use it.
 
-import type { Step } from '#proxy/filters/schemas.ts';
 import { quoteRegexp } from '#proxy/primitives/regexp.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { literal } from '#proxy/variables/text.ts';
+import { literal, type Step } from '#proxy/filters/schemas.ts';
 import { redirectReplacement } from '../features/headers.ts';
 import { requestHeader } from '../route.ts';
 import type { Block } from './block.ts';

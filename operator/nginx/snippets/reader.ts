@@ -1,7 +1,7 @@
 // Checks the arguments of directives and records verdicts. A message names the directive and its line. It does not quote
 // header values or URLs, because people write credentials into them.
 
-import { variablesIn } from '#proxy/variables/text.ts';
+import { variablesIn } from '#proxy/filters/schemas.ts';
 import type { Keys, Verdict } from '../keys.ts';
 import { quoted } from '../values.ts';
 import { unknownVariable } from '../variables.ts';

@@ -1,7 +1,7 @@
 // In nginx a server snippet applies to all Ingresses of its host. Here the others only inherit what it refuses, so it can
 // neither answer nor divert their requests.
 
-import { isBuiltIn, variablesIn } from '#proxy/variables/text.ts';
+import { isBuiltIn, variablesIn } from '#proxy/filters/schemas.ts';
 import { blockDirectives, harmless, syntaxes, withoutMeaning } from './directives.ts';
 import { allDirectives, type Directive } from './parser.ts';
 

@@ -1,7 +1,6 @@
 // `if`, `set`, `rewrite`, `return` and `break`, which nginx runs in the order of the text, before it checks access.
 
-import type { Action, Step } from '#proxy/filters/schemas.ts';
-import { isBuiltIn } from '#proxy/variables/text.ts';
+import { isBuiltIn, type Action, type Step } from '#proxy/filters/schemas.ts';
 import { rewriteSteps } from '../rewrite.ts';
 import type { Block } from './block.ts';
 import { ifConditions, matching } from './conditions.ts';

@@ -1,6 +1,6 @@
 // Directives about the call to a backend and the body of its response: timeouts, cache, compression and substitution.
 
-import { variablesIn } from '#proxy/variables/text.ts';
+import { variablesIn } from '#proxy/filters/schemas.ts';
 import type { Fields, FilterFields } from '../route.ts';
 import { parseCount, parseSize, parseTime } from '../values.ts';
 import type { Block } from './block.ts';

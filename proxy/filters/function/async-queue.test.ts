@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Context } from '#proxy/pipeline/context.ts';
-import { allowAll, clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { allowAll, clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { FunctionBench, statusOf, withHeaders, type BenchSpec } from '#test/support/function-bench.ts';
 import { textBody } from '#test/support/upstream-call.ts';
 

@@ -7,7 +7,7 @@ import { RealTimeKit } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { kafka } from './filter.ts';
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { FilterRun } from '#test/support/filter-run.ts';
 import { locationOf, LoginBrowser, site, specFor } from '#test/support/login-browser.ts';
 import { LoginServer } from '#test/support/login-server.ts';
-import { clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { oidcAdaptor } from './filter.ts';
 

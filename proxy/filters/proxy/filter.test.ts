@@ -5,7 +5,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import type { Upstream, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { createUpstream } from '#proxy/upstream/upstream-instance.ts';
 import {

@@ -8,7 +8,7 @@ import { FilterBench } from '#test/support/filter-run.ts';
 import { TestKit } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from './filter.ts';
 

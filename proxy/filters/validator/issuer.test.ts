@@ -3,7 +3,7 @@ import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { LoginServer } from '#test/support/login-server.ts';
 import { TestKit } from '#test/support/pipeline-kit.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from './filter.ts';
 

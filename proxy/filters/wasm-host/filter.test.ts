@@ -28,7 +28,7 @@ import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { serversIn } from '#proxy/primitives/server-text.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
-import { allowAll } from '#proxy/upstream/connect-policy.ts';
+import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { wasmHost } from './filter.ts';
 import { wasmHostSchema } from './schema.ts';
 

@@ -7,7 +7,7 @@
 
 import type { Verdict } from '../broker-types.ts';
 import type { Answer, PublishResult } from '../store/store.ts';
-import { isTopicName } from '../store/topics.ts';
+import { isTopicName } from '#proxy/primitives/mqtt-topics.ts';
 import { code, header, Violation } from '../wire/codes.ts';
 import type { Publish } from '../wire/decode.ts';
 import { ask, closeForStore, type Link, refusalCodes, toMessage } from './context.ts';

@@ -2,7 +2,7 @@
 
 import type { Verdict } from '../broker-types.ts';
 import type { Answer, Subscription } from '../store/store.ts';
-import { isTopicFilter } from '../store/topics.ts';
+import { isTopicFilter } from '#proxy/primitives/mqtt-topics.ts';
 import { code, Violation } from '../wire/codes.ts';
 import { encodeSuback, encodeUnsuback } from '../wire/encode.ts';
 import { ask, closeForStore, type Link, refusalCodes } from './context.ts';

@@ -12,7 +12,7 @@ import type {
   StoreOptions,
   Subscription,
 } from '../store/store.ts';
-import { splitShared } from '../store/topics.ts';
+import { splitShared } from '#proxy/primitives/mqtt-topics.ts';
 import type { Link } from './link.ts';
 import { encodeMessage, type Results, routingOf } from './protocol.ts';
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { DEFAULT_STORE_LIMITS } from '../store/store.ts';
 import { openRedisStore, type RedisStoreOptions } from './redis-store.ts';
 import { logTo } from '#proxy/process/log.ts';
-import { allowAll, clusterConnectPolicy } from '#proxy/upstream/connect-policy.ts';
+import { allowAll, clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { message, StoreClient } from '#test/support/mqtt-store-client.ts';
 import { describeStore } from '#test/support/mqtt-store-contract.ts';

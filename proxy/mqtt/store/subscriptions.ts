@@ -5,7 +5,7 @@ import type { Account } from './kept.ts';
 import { NODE_BYTES } from './level-tree.ts';
 import type { Terms } from './outbox.ts';
 import type { Subscription } from './store.ts';
-import { splitShared } from './topics.ts';
+import { splitShared } from '#proxy/primitives/mqtt-topics.ts';
 
 export interface Subscriber<S> extends Terms {
   readonly session: S;

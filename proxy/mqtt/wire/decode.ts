@@ -9,7 +9,7 @@ import { type Packet, parser } from 'mqtt-packet';
 import { fixedLimits } from '../broker-settings.ts';
 import type { Client, Publication } from '../broker-types.ts';
 import type { Subscription } from '../store/store.ts';
-import { isTopicName } from '../store/topics.ts';
+import { isTopicName } from '#proxy/primitives/mqtt-topics.ts';
 import { code, header, Violation } from './codes.ts';
 import { Cursor } from './cursor.ts';
 import type { Inbox } from './inbox.ts';

@@ -1,9 +1,6 @@
-// Resolves the names of static servers in the main thread, so that data threads never wait for DNS and all agree. A
-// name is looked up on first use and then every ten seconds. The last result stays valid while DNS fails. Only changes
-// are reported.
-
-import { isIP } from 'node:net';
-import type { UpstreamContent } from '#proxy/contract/units.ts';
+// Keeps the addresses of a set of host names, so that no request waits for DNS. A proxy resolves its static servers
+// with it, and the operator the instances of registries. A name is looked up on first use and then every ten seconds.
+// The last result stays valid while DNS fails. Only changes are reported.
 
 export type Addresses = Readonly<Record<string, readonly string[]>>;
 
@@ -25,11 +22,6 @@ export interface Resolver {
   /** What is known of the names in use; an empty list = does not resolve. */
   current(): Addresses;
   dispose(): void;
-}
-
-/** Names in the server URLs of an upstream; address literals need no resolving. */
-export function namesOf(content: UpstreamContent): string[] {
-  return content.servers.flatMap((server) => (isIP(server.host) === 0 ? [server.host] : []));
 }
 
 export function createResolver(options: ResolverOptions): Resolver {

@@ -1,25 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { isTopicFilter, isTopicName } from '#proxy/primitives/mqtt-topics.ts';
 import { fc } from '#test/support/property.ts';
 import { FilterTree } from './filter-tree.ts';
 import { keep } from './kept.ts';
 import { RetainedMessages } from './retained.ts';
-import { isTopicFilter, isTopicName, MAX_TOPIC_LEVELS } from './topics.ts';
 
-describe('topics and filters', () => {
-  const deepest = '/'.repeat(MAX_TOPIC_LEVELS - 1);
-
-  it('accepts only topics without wildcards', () => {
-    expect(['a', '/', 'a//b', ' ', '$SYS/x', deepest].filter((topic) => !isTopicName(topic))).toEqual([]);
-    expect(['', 'a/+', '#', 'a#', 'a\0', `${deepest}/`].filter(isTopicName)).toEqual([]);
-  });
-
-  it('accepts wildcards only as whole levels, and shared filters only with a group', () => {
-    const valid = ['#', '+', '+/+', '/#', 'a/+/b/#', '$share/g/#', '$share/g//', '$share', deepest];
-    const invalid = ['', 'a#', 'a/#/b', 'a+', '#/', 'a\0', '$share/g', '$share/g/', '$share//a', '$share/+/a'];
-    expect(valid.filter((filter) => !isTopicFilter(filter))).toEqual([]);
-    expect([...invalid, `${deepest}/`].filter(isTopicFilter)).toEqual([]);
-  });
-
+describe('matching', () => {
   it.each([
     ['sport/#', 'sport', true],
     ['sport/+', 'sport', false],

@@ -1,6 +1,6 @@
-// Which addresses the proxy may connect to. A name's owner controls what it resolves to, so the check applies only to
-// the resolved address, at connect time. On a laptop everything is allowed. In a cluster, a tenant's spec must not
-// reach the node (loopback, link-local, the metadata service).
+// Which addresses a proxy or the operator may connect to. A name's owner controls what it resolves to, so the check
+// applies only to the resolved address, at connect time. On a laptop everything is allowed. In a cluster, a tenant's
+// spec must not reach the node (loopback, link-local, the metadata service).
 
 import { BlockList, isIP } from 'node:net';
 
