@@ -218,6 +218,25 @@ describe('apply, get, describe and delete', () => {
     expect((await api('GET /customdata/plans')).json()).toEqual([{ name: 'gold', seats: 5 }]);
   });
 
+  it('list, show and delete custom data', async () => {
+    const input = `kind: CustomDataKind\nname: hosts\nidField: host\n---\nkind: CustomData\nname: hosts\nlist: [{ host: a, rank: 1 }, { host: items }, { host: 7 }]\n`;
+    const run = async (command: typeof getCommand, line: string) =>
+      (await runCommand(command, [...line.split(' '), ...server], input)).out;
+    await run(applyCommand, '-f -');
+    expect(await run(getCommand, 'cdk')).toMatch(/^hosts +host +no +3$/m);
+    expect(await run(describeCommand, 'customdata hosts a')).toBe('host: a\nrank: 1\n');
+    await expect(run(deleteCommand, 'cd hosts a typo')).rejects.toThrow('not found: typo');
+    await expect(run(deleteCommand, 'cd hosts')).rejects.toThrow('--all');
+    await expect(run(getCommand, 'cd')).rejects.toThrow('name the kind');
+    expect(await run(deleteCommand, 'cd hosts items')).toBe('delete CustomData hosts successfully\n');
+    expect(await run(getCommand, 'CustomData/hosts')).toBe('HOST\n7\na\n');
+    await run(deleteCommand, 'cd hosts --all');
+    expect(await run(getCommand, 'cd hosts -o json')).toBe('[]\n');
+    expect(await run(deleteCommand, '-f -')).toMatch(/CustomData hosts success.*\n.*CustomDataKind hosts success/);
+    await run(deleteCommand, 'customdatakind plans');
+    expect(await run(getCommand, 'cdk')).not.toMatch(/hosts|plans/);
+  });
+
   it('apply nothing from a file with a typo, and say what to do without a gateway', async () => {
     const typo = await runCommand(
       applyCommand,

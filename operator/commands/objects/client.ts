@@ -44,6 +44,15 @@ export class Refusal extends Error {
   }
 }
 
+/** One write of `apply` or `delete`. */
+export interface Change {
+  readonly action: 'apply' | 'delete';
+  readonly kind: string;
+  readonly name: string;
+  /** Resolves with what it has done, such as `create`. */
+  readonly run: () => Promise<string>;
+}
+
 interface Request {
   readonly method?: string;
   readonly query?: Readonly<Record<string, string>>;

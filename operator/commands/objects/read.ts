@@ -7,10 +7,16 @@ import { aligned, lines, printed } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { callApi, findingLine, objectRow, readObjectArguments, selection } from './client.ts';
 import type { ObjectArguments, ObjectRow } from './client.ts';
+import { dataResourceOf, readData } from './custom-data.ts';
 
 export async function getCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
-  const asked = readObjectArguments(argv, terminal);
+  const asked = readSelection(argv, terminal);
   const { server, output, words } = asked;
+  const resource = dataResourceOf(words[0]);
+  if (resource !== null) {
+    terminal.out(await readData(resource, asked, false));
+    return 0;
+  }
   const rows = await rowsOf(asked);
   if (output !== 'text') {
     const [kind = 'all', ...names] = words;
@@ -31,7 +37,12 @@ export async function getCommand(argv: readonly string[], terminal: Terminal): P
 }
 
 export async function describeCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
-  const asked = readObjectArguments(argv, terminal);
+  const asked = readSelection(argv, terminal);
+  const resource = dataResourceOf(asked.words[0]);
+  if (resource !== null) {
+    terminal.out(await readData(resource, asked, true));
+    return 0;
+  }
   const described = [];
   for (const row of await rowsOf(asked)) {
     const [object, status] = await Promise.all([
@@ -45,8 +56,13 @@ export async function describeCommand(argv: readonly string[], terminal: Termina
   return 0;
 }
 
-async function rowsOf(asked: ObjectArguments): Promise<ObjectRow[]> {
+function readSelection(argv: readonly string[], terminal: Terminal): ObjectArguments {
+  const asked = readObjectArguments(argv, terminal);
   if (asked.files.length > 0) throw new SettingsError('-f has no meaning here; name a kind, as in `pipeline NAME`');
+  return asked;
+}
+
+async function rowsOf(asked: ObjectArguments): Promise<ObjectRow[]> {
   const [kind = 'all', ...names] = asked.words;
   const query = selection(asked, kind);
   const rows =

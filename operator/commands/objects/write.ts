@@ -4,7 +4,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
-import type { RawObject } from '#operator/resources/object.ts';
+import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
 import { listFolder } from '#operator/sources/manifest-folder.ts';
 import { decodeText } from '#operator/sources/text.ts';
@@ -13,6 +13,9 @@ import { SettingsError } from '#proxy/process/flags.ts';
 import { lines } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { callApi, findingLine, objectRow, readObjectArguments, Refusal, selection } from './client.ts';
+import type { Change, ObjectArguments } from './client.ts';
+import { applyData, dataDocument, dataResourceOf, listedDeletions, namedDeletions } from './custom-data.ts';
+import type { DataDocument } from './custom-data.ts';
 
 interface Document {
   readonly object: RawObject;
@@ -21,15 +24,10 @@ interface Document {
 
 interface Input {
   readonly documents: Document[];
-  /** Null for `delete`, which does not take custom data. */
-  readonly data: DataDocument[] | null;
+  readonly data: DataDocument[];
   readonly errors: string[];
   readonly warnings: string[];
 }
-
-const dataDocument = z.looseObject({ kind: z.enum(['CustomDataKind', 'CustomData']), name: z.string() });
-
-type DataDocument = z.infer<typeof dataDocument>;
 
 const listed = z.union([
   z.array(z.unknown()),
@@ -40,14 +38,13 @@ export async function applyCommand(argv: readonly string[], terminal: Terminal):
   const { server, namespace, files, words } = readObjectArguments(argv, terminal);
   if (files.length === 0 || words.length > 0)
     throw new SettingsError('name the manifests with -f, or -f - for standard input');
-  const data: DataDocument[] = [];
-  const documents = await readDocuments(files, terminal, data);
-  if (documents === null) return 1;
-  let code = 0;
-  for (const one of data) {
-    if (!(await report(applyData(server, one), { kind: one.kind, name: one.name, action: 'apply' }, terminal)))
-      code = 1;
-  }
+  const input = await readInput(files, terminal);
+  if (input === null) return 1;
+  const { documents, data } = input;
+  const code = await reportAll(
+    data.map((one) => applyData(server, one)),
+    terminal,
+  );
   const applied: RawObject[] = [];
   for (const { object, text: body } of documents) {
     const query = { kind: object.kind, namespace };
@@ -55,8 +52,9 @@ export async function applyCommand(argv: readonly string[], terminal: Terminal):
       if (!(error instanceof Refusal) || error.status !== 404) throw error;
       return callApi(server, ['objects'], { method: 'POST', query, body }).then(() => 'create');
     };
-    const work = callApi(server, ['objects', object.name], { method: 'PUT', query, body }).then(() => 'update', create);
-    if (await report(work, { ...object, action: 'apply' }, terminal)) applied.push(object);
+    const run = () =>
+      callApi(server, ['objects', object.name], { method: 'PUT', query, body }).then(() => 'update', create);
+    if (await report({ ...object, action: 'apply', run }, terminal)) applied.push(object);
   }
   // References are only complete after the last object.
   for (const { kind, name, ...object } of applied) {
@@ -68,58 +66,53 @@ export async function applyCommand(argv: readonly string[], terminal: Terminal):
   return applied.length === documents.length ? code : 1;
 }
 
-async function applyData(server: string, document: DataDocument): Promise<string> {
-  const body = JSON.stringify(document);
-  if (document.kind === 'CustomData') {
-    await callApi(server, ['customdata', document.name, 'items'], { method: 'POST', body });
-    return 'apply';
-  }
-  try {
-    await callApi(server, ['customdatakinds'], { method: 'PUT', body });
-    return 'update';
-  } catch (error) {
-    if (!(error instanceof Refusal) || error.status !== 404) throw error;
-    await callApi(server, ['customdatakinds'], { method: 'POST', body });
-    return 'create';
-  }
-}
-
 export async function deleteCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
   const asked = readObjectArguments(argv, terminal);
-  const { server, namespace, files, all } = asked;
+  const { server, namespace, files, all, words } = asked;
+  if (files.length === 0 || words.length > 0 || all) return reportAll(await deletionsOf(asked), terminal);
+  const input = await readInput(files, terminal);
+  if (input === null) return 1;
+  const objects = input.documents.map(({ object }) =>
+    deletion(server, { ...object, namespace: namespace || object.namespace }),
+  );
+  return reportAll([...objects, ...listedDeletions(server, input.data)], terminal);
+}
+
+async function deletionsOf(asked: ObjectArguments): Promise<Change[]> {
+  const { server, files, all } = asked;
   const [kind, ...names] = asked.words;
-  if (files.length > 0 ? kind !== undefined || all : kind === undefined || all === names.length > 0) {
+  const resource = dataResourceOf(kind);
+  if (files.length > 0 || kind === undefined || (resource !== 'CustomData' && all === names.length > 0)) {
     throw new SettingsError('use `delete KIND NAME…`, `delete KIND --all` or `delete -f FILE`');
   }
-  let objects: { kind: string; namespace: string; name: string }[];
-  if (kind === undefined) {
-    const documents = await readDocuments(files, terminal);
-    if (documents === null) return 1;
-    objects = documents.map(({ object }) => ({ ...object, namespace: namespace || object.namespace }));
-  } else {
-    const query = selection(asked, kind);
-    const rows = all
-      ? await callApi(server, ['conditions'], { query })
-      : await Promise.all(names.map((name) => callApi(server, ['conditions', name], { query })));
-    objects = z.array(objectRow).parse(rows);
-  }
+  if (resource !== null) return namedDeletions(resource, asked);
+  const query = selection(asked, kind);
+  const rows = all
+    ? await callApi(server, ['conditions'], { query })
+    : await Promise.all(names.map((name) => callApi(server, ['conditions', name], { query })));
+  return z
+    .array(objectRow)
+    .parse(rows)
+    .map((row) => deletion(server, row));
+}
+
+function deletion(server: string, { kind, namespace, name }: ObjectKey): Change {
+  const run = () =>
+    callApi(server, ['objects', name], { method: 'DELETE', query: { kind, namespace } }).then(() => 'delete');
+  return { action: 'delete', kind, name, run };
+}
+
+/** Returns the exit code. */
+async function reportAll(changes: readonly Change[], terminal: Terminal): Promise<number> {
   let code = 0;
-  for (const object of objects) {
-    const query = { kind: object.kind, namespace: object.namespace };
-    const work = callApi(server, ['objects', object.name], { method: 'DELETE', query }).then(() => 'delete');
-    if (!(await report(work, { ...object, action: 'delete' }, terminal))) code = 1;
-  }
+  for (const change of changes) if (!(await report(change, terminal))) code = 1;
   return code;
 }
 
-/** Prints the outcome of `work`, which resolves with what it has done. Returns whether it succeeded. */
-async function report(
-  work: Promise<string>,
-  { action, kind, name }: Record<'action' | 'kind' | 'name', string>,
-  terminal: Terminal,
-): Promise<boolean> {
+/** Makes the change and prints its outcome. Returns whether it succeeded. */
+async function report({ action, kind, name, run }: Change, terminal: Terminal): Promise<boolean> {
   try {
-    terminal.out(`${await work} ${kind} ${name} successfully\n`);
+    terminal.out(`${await run()} ${kind} ${name} successfully\n`);
     return true;
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
@@ -129,22 +122,18 @@ async function report(
 }
 
 /** Null if a document cannot be read, so that a typo does not leave half a change behind. */
-async function readDocuments(
-  places: readonly string[],
-  terminal: Terminal,
-  data: Input['data'] = null,
-): Promise<Document[] | null> {
-  const input: Input = { documents: [], data, errors: [], warnings: [] };
+async function readInput(places: readonly string[], terminal: Terminal): Promise<Input | null> {
+  const input: Input = { documents: [], data: [], errors: [], warnings: [] };
   for (const file of (await Promise.all(places.map(filesAt))).flat()) {
     const decoded = decodeText(await (file === '-' ? terminal.stdin() : readFile(file)));
     if ('text' in decoded) readText(decoded.text, file, input);
     else input.errors.push(`${file}: ${decoded.message}`);
   }
-  const { documents, errors, warnings } = input;
-  if (documents.length + (data?.length ?? 0) + errors.length === 0)
+  const { documents, data, errors, warnings } = input;
+  if (documents.length + data.length + errors.length === 0)
     errors.push(`${places.join(', ')}: there are no objects; correct the path after -f`);
   terminal.err(lines([...warnings.map((line) => `warning: ${line}`), ...errors.map((line) => `error: ${line}`)]));
-  return errors.length === 0 ? documents : null;
+  return errors.length === 0 ? input : null;
 }
 
 async function filesAt(place: string): Promise<string[]> {
@@ -161,7 +150,7 @@ function readText(whole: string, file: string, input: Input): void {
       const items = listed.safeParse(value).data;
       for (const item of items ?? [value]) {
         const { data } = dataDocument.safeParse(item);
-        if (data !== undefined && input.data !== null) {
+        if (data !== undefined) {
           input.data.push(data);
           continue;
         }
