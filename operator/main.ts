@@ -5,6 +5,7 @@
 
 import { startAdmin } from '#proxy/process/admin.ts';
 import { build } from '#proxy/process/build.ts';
+import { watchClockJumps } from '#proxy/process/clock-jumps.ts';
 import { systemClock } from '#proxy/process/clock.ts';
 import { logFaults } from '#proxy/process/faults.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -70,6 +71,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const { log } = api;
   const print = options.print ?? linePrinter(settings.logFormat, log, lineOutlet(1));
   const metrics = createMetrics(log);
+  run.use(watchClockJumps({ metrics, log }));
   const client = settings.kubernetes ? await openClient(settings, process.env, { log, run }) : null;
   const cluster = client === null ? null : clusterSource(settings, client, log);
   let notReady = (): string | null => cluster?.blocked ?? 'the initial sync has not finished';

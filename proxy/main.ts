@@ -12,6 +12,7 @@ import { watchDescriptors } from '#proxy/process/descriptors.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { logFaults } from '#proxy/process/faults.ts';
 import { createLogger } from '#proxy/process/logger.ts';
+import { watchClockJumps } from '#proxy/process/clock-jumps.ts';
 import { createMetrics, type Metrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import { trimHeap } from '#proxy/process/trim.ts';
@@ -81,6 +82,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   await using run = new AsyncDisposableStack();
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   const metrics = createMetrics(log);
+  run.use(watchClockJumps({ metrics, log }));
   let taken = (): string | null => 'loading units from the state folder';
   // Start this first, so that a liveness probe does not kill a process that starts slowly.
   const admin = run.use(
