@@ -300,7 +300,8 @@ operator:
   pushPort: 9443
   # Port of /healthz, /readyz and /metrics.
   adminPort: 9091
-  # Port of /debug on loopback, for easegress top and kubectl port-forward. 0: off.
+  # Port of /debug on loopback, such as 9094, for easegress top. Whoever may forward ports of the operator then sees the
+  # objects and figures of all namespaces. 0: off.
   debugPort: 0
   # Log level: error, warn, info or debug.
   logLevel: info
@@ -631,6 +632,9 @@ metrics:
     relabelings: []
     # Relabeling of metrics before they are stored.
     metricRelabelings: []
+    # Also create a PodMonitor for the sidecars of the mesh, which keeps their calls and certificates. It has the same
+    # namespace, labels, interval and timeout.
+    sidecars: false
   prometheusRule:
     # Create the alerts of config/monitoring, limited to the namespace of the gateway.
     enabled: false

@@ -10,9 +10,12 @@ interface Alert {
   readonly summary: string;
   /** What to do. */
   readonly description: string;
+  /** Sidecars run in all namespaces, so the chart's copy is not limited to one. */
+  readonly isOfSidecars?: true;
 }
 
 const pod = 'namespace, pod, instance';
+const calls = 'source_namespace, source_service, destination_namespace, destination_service';
 const aboutPod = '{{ or $labels.pod $labels.instance }}';
 
 /** The share of 5xx responses is above 5 %, with at least one request in ten seconds. */
@@ -89,6 +92,52 @@ const alerts: readonly Alert[] = [
     summary: 'Subscribers of an MQTTProxy keep missing messages.',
     description:
       '{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). List its sessions to find the subscribers that are behind.',
+  },
+  {
+    alert: 'EasegressRegistryStale',
+    expr: 'max by (namespace, job, registry) (easegress_registry_stale_seconds{}) > 0',
+    for: '5m',
+    severity: 'warning',
+    summary: 'An operator cannot read a service registry, so pools keep instances that may be gone.',
+    description:
+      'ServiceRegistry {{ $labels.registry }} has been stale for {{ $value | humanizeDuration }}. Its condition Ready says why.',
+  },
+  {
+    alert: 'EasegressRegistryNotAnnouncing',
+    expr: 'max by (namespace, job, registry) (easegress_registry_announcements_wanted{} - easegress_registry_announcements{}) > 0',
+    for: '10m',
+    severity: 'warning',
+    summary: 'Instances are not announced in a service registry, so its clients cannot find them.',
+    description: 'ServiceRegistry {{ $labels.registry }} lacks {{ $value }} instances. Its conditions say why.',
+  },
+  {
+    alert: 'EasegressMeshCallsFailing',
+    expr:
+      `sum by (${calls}) (rate(easegress_mesh_requests_total{direction="outgoing",response_code=~"5.."}[5m])) / ` +
+      `(sum by (${calls}) (rate(easegress_mesh_requests_total{direction="outgoing"}[5m])) > 0.1) > 0.05`,
+    for: '5m',
+    severity: 'critical',
+    summary: 'More than 5 % of the calls from one service of the mesh to another get a 5xx response.',
+    description:
+      '{{ $value | humanizePercentage }} of the calls from {{ $labels.source_namespace }}/{{ $labels.source_service }} to {{ $labels.destination_namespace }}/{{ $labels.destination_service }} fail. Check that the destination has ready instances, and read the log of the calling sidecar.',
+    isOfSidecars: true,
+  },
+  {
+    alert: 'EasegressMeshCertificateNotRenewed',
+    expr: `max by (${pod}) (increase(easegress_proxy_mesh_certificate_requests_total{outcome="failed"}[10m])) > 0`,
+    for: '15m',
+    severity: 'warning',
+    summary: 'A sidecar or proxy cannot renew its certificate of the mesh. Its calls will fail when that expires.',
+    description: `The log of ${aboutPod} has the reason. Check that it reaches an operator.`,
+    isOfSidecars: true,
+  },
+  {
+    alert: 'EasegressSidecarsBehind',
+    expr: 'sum by (namespace, job) (easegress_operator_sidecars_behind{}) > 0',
+    for: '10m',
+    severity: 'warning',
+    summary: 'Sidecars do not apply the newest configuration of the mesh.',
+    description: '{{ $value }} sidecars are behind. The console and easegress top name their services.',
   },
   {
     alert: 'EasegressCertificateExpiring',
@@ -226,9 +275,9 @@ export function chartAlertRules(): string {
 }
 
 function rulesText(scoped: (expr: string) => string): string {
-  const lines = alerts.flatMap(({ alert, expr, for: lasting, severity, summary, description }) => [
+  const lines = alerts.flatMap(({ alert, expr, for: lasting, severity, summary, description, isOfSidecars }) => [
     `- alert: ${alert}`,
-    `  expr: ${scoped(expr)}`,
+    `  expr: ${isOfSidecars ? expr : scoped(expr)}`,
     `  for: ${lasting}`,
     `  labels: { severity: ${severity} }`,
     '  annotations:',

@@ -1,22 +1,16 @@
 // The two Grafana dashboards: one about the traffic, one about the processes that serve it. test/observability runs each
 // of their queries in Prometheus.
 
-import { dashboardJson, type Dashboard, type Variable } from './grafana.ts';
-
-/** Every proxy and operator has this metric. */
-const everyProcess = 'easegress_metrics_failed_total';
-
-const targets: readonly Variable[] = [
-  { name: 'namespace', of: everyProcess },
-  { name: 'job', of: `${everyProcess}{namespace=~"$namespace"}` },
-  { name: 'instance', of: `${everyProcess}{namespace=~"$namespace",job=~"$job"}` },
-];
+import { failingShare, gauge, ofGateway, quantile, rate, series, targets, top } from './dashboard-queries.ts';
+import { meshCallPanels, mqttPanels, registryPanels, sidecarPanels } from './dashboard-sections.ts';
+import { dashboardJson, type Dashboard } from './grafana.ts';
 
 const traffic: Dashboard = {
   uid: 'easegress-traffic',
   title: 'Easegress: traffic',
   // Lists of 10,000 names would be of no use, so these are boxes.
   variables: [...targets, { name: 'route' }, { name: 'upstream' }],
+  collapsed: { MQTT: mqttPanels, Mesh: meshCallPanels },
   sections: {
     Overview: [
       [
@@ -183,6 +177,7 @@ const fleet: Dashboard = {
   uid: 'easegress-fleet',
   title: 'Easegress: proxies and operators',
   variables: targets,
+  collapsed: { 'Service registries': registryPanels, Sidecars: sidecarPanels },
   sections: {
     Overview: [
       [
@@ -333,6 +328,12 @@ const fleet: Dashboard = {
             ),
           },
         },
+        {
+          title: 'Clock jumps',
+          description: 'Jumps of the system clock since the process started. Times in logs and traces jump with it.',
+          unit: 'short',
+          queries: { '{{instance}}': gauge('sum', 'easegress_clock_jumps_total', 'instance') },
+        },
       ],
     ],
   },
@@ -341,43 +342,4 @@ const fleet: Dashboard = {
 /** File name → JSON. */
 export function dashboardFiles(): [name: string, text: string][] {
   return [traffic, fleet].map((dashboard) => [`${dashboard.uid}.json`, dashboardJson(dashboard)]);
-}
-
-/** A metric, narrowed by the variables that apply to it. */
-function series(metric: string, ...more: readonly string[]): string {
-  const own = /^easegress_(route|upstream)_/.exec(metric)?.slice(1) ?? [];
-  const matchers = [...targets.map(({ name }) => name), ...own].map((name) => `${name}=~"$${name}"`);
-  return `${metric}{${[...matchers, ...more].join(',')}}`;
-}
-
-function rate(metric: string, by = '', ...more: readonly string[]): string {
-  return `sum${grouped(by)}(rate(${series(metric, ...more)}[$__rate_interval]))`;
-}
-
-function gauge(aggregation: 'sum' | 'min' | 'max', metric: string, by = ''): string {
-  return `${aggregation}${grouped(by)}(${series(metric)})`;
-}
-
-function grouped(by: string): string {
-  return by === '' ? '' : ` by (${by}) `;
-}
-
-function quantile(share: number, family: string, by?: string): string {
-  const buckets = rate(`${family}_request_duration_seconds_bucket`, by === undefined ? 'le' : `${by}, le`);
-  return `histogram_quantile(${share}, ${buckets})`;
-}
-
-/** A status class has no series before its first response, so the share falls back to zero. */
-function failingShare(family: string, by = ''): string {
-  const all = rate(`${family}_requests_total`, by);
-  return `(${rate(`${family}_requests_total`, by, 'code_class="5xx"')} or 0 * ${all}) / (${all} > 0)`;
-}
-
-function top(query: string): string {
-  return `topk(10, ${query} > 0)`;
-}
-
-/** Other programs have metrics named `process_` too. */
-function ofGateway(query: string): string {
-  return `${query} and on (instance) ${series(everyProcess)}`;
 }

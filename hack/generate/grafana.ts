@@ -27,23 +27,28 @@ export interface Dashboard {
   readonly variables: readonly Variable[];
   /** Heading → lines of panels. The panels of a line share its width. */
   readonly sections: Readonly<Record<string, readonly (readonly Panel[])[]>>;
+  /** Sections for features that not everybody uses. They come last, and ask for nothing until they are opened. */
+  readonly collapsed: Dashboard['sections'];
 }
 
 const datasource = { type: 'prometheus', uid: '${datasource}' };
 const gridWidth = 24;
 
-export function dashboardJson({ uid, title, variables, sections }: Dashboard): string {
+export function dashboardJson({ uid, title, variables, sections, collapsed }: Dashboard): string {
   const panels: object[] = [];
-  let y = 0;
-  for (const [heading, lines] of Object.entries(sections)) {
+  let [id, y] = [0, 0];
+  for (const [heading, lines] of Object.entries({ ...sections, ...collapsed })) {
+    const isCollapsed = heading in collapsed;
+    const inner: object[] = [];
     const gridPos = { x: 0, y: y++, w: gridWidth, h: 1 };
-    panels.push({ id: panels.length + 1, type: 'row', title: heading, collapsed: false, gridPos, panels: [] });
+    panels.push({ id: ++id, type: 'row', title: heading, collapsed: isCollapsed, gridPos, panels: inner });
     for (const line of lines) {
       const [w, h] = [gridWidth / line.length, line[0]?.type === 'stat' ? 4 : 8];
       for (const [index, panel] of line.entries())
-        panels.push({ id: panels.length + 1, gridPos: { x: index * w, y, w, h }, ...panelModel(panel) });
+        (isCollapsed ? inner : panels).push({ id: ++id, gridPos: { x: index * w, y, w, h }, ...panelModel(panel) });
       y += h;
     }
+    if (isCollapsed) y = gridPos.y + 1;
   }
   const source = { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' };
   const model = {

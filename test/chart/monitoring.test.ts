@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { render } from '#test/support/chart.ts';
+import { sidecarLabel } from '#operator/resources/pod.ts';
+import { at, render } from '#test/support/chart.ts';
 
 interface Rule {
   readonly alert: string;
@@ -17,8 +18,23 @@ describe('monitoring in the chart', () => {
     expect(rules.pop()).toEqual(own);
     expect(rules.map(({ alert }) => alert)).toContain('EasegressProxyStale');
     expect(rules.map(({ alert }) => alert)).not.toContain('EasegressRouteSlow');
-    expect(rules.filter(({ expr }) => /\b(up|easegress_\w+)\b(?!\{namespace="gateway")/.test(expr))).toEqual([]);
+    const unscoped = rules.filter(({ expr }) => /\b(up|easegress_\w+)\b(?!\{namespace="gateway")/.test(expr));
+    // Sidecars run in the namespaces of their applications.
+    expect(unscoped.map(({ alert }) => alert)).toEqual([
+      'EasegressMeshCallsFailing',
+      'EasegressMeshCertificateNotRenewed',
+    ]);
     expect(rules[0]?.annotations?.['description']).toContain('{{ $labels.route }}');
+  });
+
+  it('scrapes injected sidecars, and keeps what the alerts and panels of the mesh need', async () => {
+    const metrics = { enabled: true, serviceMonitor: { enabled: true, sidecars: true } };
+    const [monitor] = (await render({ metrics })).all('PodMonitor');
+    expect(at(monitor, 'spec.selector.matchLabels')).toEqual({ [sidecarLabel]: 'injected' });
+    const [endpoint] = at(monitor, 'spec.podMetricsEndpoints') as { metricRelabelings: { regex: string }[] }[];
+    const kept = new RegExp(`^(?:${endpoint?.metricRelabelings[0]?.regex})$`);
+    const names = ['mesh_requests_total', 'proxy_mesh_certificate_requests_total', 'http_requests_total'];
+    expect(names.map((name) => kept.test(`easegress_${name}`))).toEqual([true, true, false]);
   });
 
   it('has the dashboards of config/monitoring in a ConfigMap that Grafana finds', async () => {

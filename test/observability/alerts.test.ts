@@ -37,6 +37,21 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="queueFull"}': ['0+1', '9+0'],
     'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="expired"}': '0+1',
   },
+  EasegressRegistryStale: { 'easegress_registry_stale_seconds{registry="a"}': ['0+60', '0+0'] },
+  EasegressRegistryNotAnnouncing: {
+    'easegress_registry_announcements_wanted{registry="a"}': '3+0',
+    'easegress_registry_announcements{registry="a"}': ['2+0', '3+0'],
+  },
+  EasegressMeshCallsFailing: {
+    'easegress_mesh_requests_total{direction="outgoing",destination_service="a",response_code="200"}': '0+100',
+    'easegress_mesh_requests_total{direction="outgoing",destination_service="a",response_code="503"}': ['0+6', '0+5'],
+    // Attempts that a retry has made good.
+    'easegress_mesh_requests_total{direction="incoming",destination_service="a",response_code="503"}': '0+50',
+  },
+  EasegressMeshCertificateNotRenewed: {
+    'easegress_proxy_mesh_certificate_requests_total{outcome="failed"}': ['0+1', '0+0x21 1+0x8'],
+  },
+  EasegressSidecarsBehind: { easegress_operator_sidecars_behind: flag },
   EasegressCertificateExpiring: { 'easegress_certificate_expiry_seconds{certificate="a"}': ['600000-60', '700000-60'] },
   EasegressDown: {
     'up{instance="a"}': ['0+0', '1+0'],

@@ -1,16 +1,19 @@
-// A real Prometheus scrapes a gateway with healthy and failing routes, and an operator on a real API server.
+// A real Prometheus scrapes a gateway with healthy and failing routes and an MQTT broker, an operator on a real API server,
+// and an operator with a sidecar and a registry that is down.
 // Every query of the dashboards must then return data, and every metric of the alerts must exist.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import mqtt from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { installCrds, startApiServer } from '#test/support/api-server.ts';
 import { ClusterFleet } from '#test/support/cluster-fleet.ts';
 import { until } from '#test/support/fleet.ts';
 import { manifest, mock, object, pipeline, proxying, route, server } from '#test/support/manifests.ts';
+import { startMesh, type Mesh } from '#test/support/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { serve } from '#test/support/replicas.ts';
 import { inline } from '#test/support/tls-manifests.ts';
@@ -21,6 +24,7 @@ const stack = new AsyncDisposableStack();
 /** Objects and filters cannot have such a name, but a proxy can. */
 const hostile = 'a"} 1\n# EOF\\ <b>ü\u{1F600}';
 const traceId = '0af7651916cd43dd8448eb211c80319c';
+const targets = 4;
 let prometheus: Prometheus;
 let world: World;
 
@@ -31,6 +35,7 @@ beforeAll(async () => {
     await reservePort(),
     await reservePort(),
   ];
+  const brokerPort = await reservePort();
   const paths = ['ok', 'dead', 'breaker', 'ejected', 'limited'].map((name) => route(`/${name}`, name));
   const tracing = { serviceName: 'web', exporter: { zipkin: { endpoint: `http://127.0.0.1:${closed}/api/v2/spans` } } };
   const servers = [inner, closed].map((each) => ({ url: `http://127.0.0.1:${each}` }));
@@ -40,6 +45,12 @@ beforeAll(async () => {
     server('origin', inner, [route('/', 'hello')]),
     server('secure', secure, [route('/', 'hello')], inline(selfMadeCertificate(Date.now()))),
     mock('hello', 'hello'),
+    object('MQTTProxy', 'devices', {
+      address: '127.0.0.1',
+      port: brokerPort,
+      rules: ['Connect', 'Publish'].map((packetType) => ({ when: { packetType }, pipeline: 'bans' })),
+    }),
+    pipeline('bans', [{ name: 'bans', kind: 'ConnectControl', bannedClients: ['banned'], bannedTopics: ['banned'] }]),
     proxying('ok', inner),
     proxying('dead', closed),
     proxying('ejected', inner, { servers, outlierDetection: { consecutiveFailures: 1 } }),
@@ -70,7 +81,15 @@ beforeAll(async () => {
   const cluster = stack.use(await ClusterFleet.create(api.access.kubeconfig, 1));
   const operator = await cluster.startOperator(1);
   await serve(cluster, 'hello');
-  prometheus = stack.use(await startPrometheus({ proxy: [world.proxy().admin.port], operator: [operator.adminPort] }));
+  const mesh = stack.use(await startMeshWithRegistry(closed));
+  const sidecar = await mesh.instance('orders');
+  prometheus = stack.use(
+    await startPrometheus({
+      proxy: [world.proxy().admin.port],
+      operator: [operator.adminPort, mesh.operator.adminPort],
+      sidecar: [sidecar.sidecar.admin.port],
+    }),
+  );
 
   const stop = new AbortController();
   const traffic = (async () => {
@@ -81,19 +100,54 @@ beforeAll(async () => {
         `GET /ok HTTP/1.1\r\nHost: a\r\nConnection: close\r\ntraceparent: 00-${traceId}-b7ad6b7169203331-01\r\n\r\n`,
       );
       await fetch(`http://127.0.0.1:${secure}/`).catch(() => 'not TLS, so the handshake fails');
+      await sidecar.call('stock');
+      for (const clientId of ['banned', 'device']) await publishBanned(brokerPort, clientId);
       await sleep(200);
     }
   })();
   stack.defer(() => (stop.abort(), traffic));
   const scrapedOften = 'count_over_time(easegress_metrics_failed_total[1m]) >= 3';
-  const isScraped = async (): Promise<boolean> => (await prometheus.query(scrapedOften).catch(() => [])).length === 2;
-  await until('both targets were scraped three times', isScraped, 90);
+  const isScraped = async (): Promise<boolean> =>
+    (await prometheus.query(scrapedOften).catch(() => [])).length === targets;
+  await until('all targets were scraped three times', isScraped, 90);
 }, 300_000);
 afterAll(() => stack.disposeAsync());
 
+/** `stock` has no instances, and nothing listens at the port of the registry. */
+function startMeshWithRegistry(port: number): Promise<Mesh> {
+  const registry = {
+    type: 'consul',
+    endpoints: [`http://127.0.0.1:${port}`],
+    announce: [{ namespace: 'default', names: ['*'] }],
+  };
+  return startMesh(
+    manifest(
+      object('ServiceMesh', 'shop', { services: [{ name: 'orders' }, { name: 'stock' }] }),
+      object('ServiceRegistry', 'consul', registry),
+      object('HTTPServer', 'web', { port: 8080, rules: [{ paths: [route('/', 'found')] }] }),
+      pipeline('found', [{ name: 'proxy', kind: 'Proxy', pools: [{ serviceRegistry: 'consul', serviceName: 'a' }] }]),
+    ),
+  );
+}
+
+/** The broker refuses the client `banned`, and the message of any other. */
+async function publishBanned(port: number, clientId: string): Promise<void> {
+  const options = { clientId, protocolVersion: 5, reconnectPeriod: 0 } as const;
+  const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, options, false).catch(() => null);
+  client?.on('error', () => {}).publish('banned', '');
+  await client?.endAsync();
+}
+
+interface Panel {
+  readonly title: string;
+  readonly targets?: readonly { expr: string; legendFormat: string }[];
+  /** Those of a collapsed row. */
+  readonly panels?: readonly Panel[];
+}
+
 interface Model {
   readonly templating: { readonly list: readonly { readonly type: string; readonly query: string }[] };
-  readonly panels: readonly { title: string; targets?: readonly { expr: string; legendFormat: string }[] }[];
+  readonly panels: readonly Panel[];
 }
 
 /** As Grafana fills in the variables when all values are selected. */
@@ -109,8 +163,8 @@ describe.each(readdirSync(monitoringFolder).filter((name) => name.endsWith('.jso
 
   it('has data in every query, with the labels of its legend', async () => {
     const empty: string[] = [];
-    for (const { title, targets = [] } of panels) {
-      for (const { expr, legendFormat } of targets) {
+    for (const { title, targets: queries = [] } of panels.flatMap((panel) => panel.panels ?? panel)) {
+      for (const { expr, legendFormat } of queries) {
         const found = await prometheus.query(
           filled(onlyUnderOverload.has(legendFormat) ? expr.replace(/ > 0$/, '') : expr),
         );
@@ -124,9 +178,11 @@ describe.each(readdirSync(monitoringFolder).filter((name) => name.endsWith('.jso
     expect(empty).toEqual([]);
   });
 
-  it('finds both processes for its variables', async () => {
+  it('finds all processes for its variables', async () => {
     for (const { query } of templating.list.filter(({ type }) => type === 'query'))
-      expect(await prometheus.query(filled(/^label_values\((.*), \w+\)$/.exec(query)?.[1] ?? ''))).toHaveLength(2);
+      expect(await prometheus.query(filled(/^label_values\((.*), \w+\)$/.exec(query)?.[1] ?? ''))).toHaveLength(
+        targets,
+      );
   });
 });
 
@@ -135,7 +191,14 @@ describe('Prometheus', () => {
     type Rules = { groups: { rules: { name: string; query: string; health: string; state: string }[] }[] };
     const rules = async () => (await prometheus.api<Rules>('rules')).groups[0]?.rules ?? [];
     const active = async () => (await rules()).filter(({ state }) => state !== 'inactive').map(({ name }) => name);
-    const expected = ['EasegressRouteFailing', 'EasegressUpstreamFailing', 'EasegressBreakerOpen'];
+    const expected = [
+      'EasegressRouteFailing',
+      'EasegressUpstreamFailing',
+      'EasegressBreakerOpen',
+      'EasegressMqttRefusing',
+      'EasegressRegistryStale',
+      'EasegressMeshCallsFailing',
+    ];
     await expect.poll(active, { timeout: 60_000, interval: 500 }).toEqual(expect.arrayContaining(expected));
     expect((await rules()).filter(({ health }) => health !== 'ok')).toEqual([]);
     const known = await prometheus.api<string[]>('label/__name__/values');

@@ -8,6 +8,7 @@
 {{- include "easegress.checks.names" . -}}
 {{- include "easegress.checks.proxy" . -}}
 {{- include "easegress.checks.ports" . -}}
+{{- include "easegress.checks.debugPort" . -}}
 {{- include "easegress.checks.scope" . -}}
 {{- include "easegress.checks.functions" . -}}
 {{- include "easegress.checks.gateways" . -}}
@@ -83,6 +84,21 @@
 {{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which is for MQTT; use another port" $use $name) -}}
 {{- else if ne ($found.https | default false) $tls -}}
 {{- include "easegress.refuse" (printf "ingressPorts.%s is port %q, which has `https: %t`; set `https: %t` for it or use another port" $use $name ($found.https | default false) $tls) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* An operator that cannot bind a port does not start. */ -}}
+{{- define "easegress.checks.debugPort" -}}
+{{- $operator := .Values.operator -}}
+{{- $used := dict "operator.pushPort" $operator.pushPort "operator.adminPort" $operator.adminPort -}}
+{{- range $name := list "console" "mqttApi" "webhook" -}}
+{{- $part := index $.Values $name | default dict -}}
+{{- if $part.enabled -}}{{- $_ := set $used (printf "%s.port" $name) $part.port -}}{{- end -}}
+{{- end -}}
+{{- range $name, $port := $used -}}
+{{- if and $operator.debugPort (eq (int $port) (int $operator.debugPort)) -}}
+{{- include "easegress.refuse" (printf "operator.debugPort is %d, which is also %s; set another one, such as 9094" (int $port) $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

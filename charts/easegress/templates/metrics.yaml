@@ -37,6 +37,24 @@ spec:
       metricRelabelings:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+{{- if .serviceMonitor.sidecars }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+{{ include "easegress.metadata" (merge (dict "name" (printf "%s-sidecars" (include "easegress.fullname" $)) "namespace" (.serviceMonitor.namespace | default (include "easegress.namespace" $)) "labels" .serviceMonitor.labels) $of) }}
+spec:
+  namespaceSelector: { any: true }
+  selector:
+    matchLabels: { easegress.megaease.com/sidecar: injected }
+  podMetricsEndpoints:
+    - port: mesh-admin
+      path: /metrics
+      interval: {{ .serviceMonitor.interval }}
+      scrapeTimeout: {{ .serviceMonitor.scrapeTimeout }}
+      # The other metrics have the names of those of proxies, so dashboards would add them to the gateway's traffic.
+      metricRelabelings:
+        - { action: keep, sourceLabels: [__name__], regex: 'easegress_(proxy_)?mesh_.*' }
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if .prometheusRule.enabled }}

@@ -51,6 +51,41 @@ groups:
         annotations:
           summary: "Subscribers of an MQTTProxy keep missing messages."
           description: "{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). List its sessions to find the subscribers that are behind."
+      - alert: EasegressRegistryStale
+        expr: max by (namespace, job, registry) (easegress_registry_stale_seconds{namespace="NAMESPACE"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "An operator cannot read a service registry, so pools keep instances that may be gone."
+          description: "ServiceRegistry {{ $labels.registry }} has been stale for {{ $value | humanizeDuration }}. Its condition Ready says why."
+      - alert: EasegressRegistryNotAnnouncing
+        expr: max by (namespace, job, registry) (easegress_registry_announcements_wanted{namespace="NAMESPACE"} - easegress_registry_announcements{namespace="NAMESPACE"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Instances are not announced in a service registry, so its clients cannot find them."
+          description: "ServiceRegistry {{ $labels.registry }} lacks {{ $value }} instances. Its conditions say why."
+      - alert: EasegressMeshCallsFailing
+        expr: sum by (source_namespace, source_service, destination_namespace, destination_service) (rate(easegress_mesh_requests_total{direction="outgoing",response_code=~"5.."}[5m])) / (sum by (source_namespace, source_service, destination_namespace, destination_service) (rate(easegress_mesh_requests_total{direction="outgoing"}[5m])) > 0.1) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "More than 5 % of the calls from one service of the mesh to another get a 5xx response."
+          description: "{{ $value | humanizePercentage }} of the calls from {{ $labels.source_namespace }}/{{ $labels.source_service }} to {{ $labels.destination_namespace }}/{{ $labels.destination_service }} fail. Check that the destination has ready instances, and read the log of the calling sidecar."
+      - alert: EasegressMeshCertificateNotRenewed
+        expr: max by (namespace, pod, instance) (increase(easegress_proxy_mesh_certificate_requests_total{outcome="failed"}[10m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A sidecar or proxy cannot renew its certificate of the mesh. Its calls will fail when that expires."
+          description: "The log of {{ or $labels.pod $labels.instance }} has the reason. Check that it reaches an operator."
+      - alert: EasegressSidecarsBehind
+        expr: sum by (namespace, job) (easegress_operator_sidecars_behind{namespace="NAMESPACE"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sidecars do not apply the newest configuration of the mesh."
+          description: "{{ $value }} sidecars are behind. The console and easegress top name their services."
       - alert: EasegressCertificateExpiring
         expr: min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{namespace="NAMESPACE"}) < 7 * 86400
         for: 15m

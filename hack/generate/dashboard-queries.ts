@@ -1,0 +1,53 @@
+// Builds the PromQL of the dashboards' panels.
+
+import type { Variable } from './grafana.ts';
+
+/** Every proxy and operator has this metric. */
+const everyProcess = 'easegress_metrics_failed_total';
+
+export const targets: readonly Variable[] = [
+  { name: 'namespace', of: everyProcess },
+  { name: 'job', of: `${everyProcess}{namespace=~"$namespace"}` },
+  { name: 'instance', of: `${everyProcess}{namespace=~"$namespace",job=~"$job"}` },
+];
+
+/** A metric, narrowed by the variables that apply to it. */
+export function series(metric: string, ...more: readonly string[]): string {
+  const own = /^easegress_(route|upstream)_/.exec(metric)?.slice(1) ?? [];
+  // Sidecars are scraped in the namespaces of their applications, so the choice of targets does not apply to them.
+  const chosen = /^easegress_(?:proxy_)?mesh_/.test(metric) ? [] : targets;
+  const matchers = [...chosen.map(({ name }) => name), ...own].map((name) => `${name}=~"$${name}"`);
+  return `${metric}{${[...matchers, ...more].join(',')}}`;
+}
+
+export function rate(metric: string, by = '', ...more: readonly string[]): string {
+  return `sum${grouped(by)}(rate(${series(metric, ...more)}[$__rate_interval]))`;
+}
+
+export function gauge(aggregation: 'sum' | 'min' | 'max', metric: string, by = ''): string {
+  return `${aggregation}${grouped(by)}(${series(metric)})`;
+}
+
+function grouped(by: string): string {
+  return by === '' ? '' : ` by (${by}) `;
+}
+
+export function quantile(share: number, family: string, by?: string): string {
+  const buckets = rate(`${family}_request_duration_seconds_bucket`, by === undefined ? 'le' : `${by}, le`);
+  return `histogram_quantile(${share}, ${buckets})`;
+}
+
+/** A status class has no series before its first response, so the share falls back to zero. */
+export function failingShare(family: string, by = ''): string {
+  const all = rate(`${family}_requests_total`, by);
+  return `(${rate(`${family}_requests_total`, by, 'code_class="5xx"')} or 0 * ${all}) / (${all} > 0)`;
+}
+
+export function top(query: string): string {
+  return `topk(10, ${query} > 0)`;
+}
+
+/** Other programs have metrics named `process_` too. */
+export function ofGateway(query: string): string {
+  return `${query} and on (instance) ${series(everyProcess)}`;
+}

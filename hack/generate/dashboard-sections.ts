@@ -1,0 +1,146 @@
+// The collapsed sections of the dashboards: MQTT, the mesh and service registries.
+
+import { gauge, rate, series, top } from './dashboard-queries.ts';
+import type { Panel } from './grafana.ts';
+
+type Lines = readonly (readonly Panel[])[];
+
+export const mqttPanels: Lines = [
+  [
+    {
+      title: 'Clients',
+      description: 'Clients that are connected.',
+      unit: 'short',
+      queries: { '{{mqttproxy}}': gauge('sum', 'easegress_mqtt_connections', 'mqttproxy') },
+    },
+    {
+      title: 'Messages',
+      description: 'Messages per second from and to clients.',
+      unit: 'mps',
+      queries: {
+        '{{mqttproxy}}: received': rate('easegress_mqtt_messages_received_total', 'mqttproxy'),
+        '{{mqttproxy}}: sent': rate('easegress_mqtt_messages_sent_total', 'mqttproxy'),
+      },
+    },
+    {
+      title: 'Queued messages',
+      description: 'Messages that are waiting or unacknowledged, in the store that has the most.',
+      unit: 'short',
+      queries: { '{{mqttproxy}}': gauge('max', 'easegress_mqtt_queued_messages', 'mqttproxy') },
+    },
+  ],
+  [
+    {
+      title: 'Lost messages',
+      description: 'Messages that were refused or dropped, by reason.',
+      unit: 'mps',
+      queries: { '{{mqttproxy}}: {{reason}}': top(rate('easegress_mqtt_messages_dropped_total', 'mqttproxy, reason')) },
+    },
+    {
+      title: 'Refused and ended connections',
+      description: 'Clients that were refused, and connections that have ended, by reason.',
+      unit: 'ops',
+      queries: {
+        '{{mqttproxy}}: refused, {{reason}}': top(rate('easegress_mqtt_connects_refused_total', 'mqttproxy, reason')),
+        '{{mqttproxy}}: ended, {{reason}}': top(rate('easegress_mqtt_disconnects_total', 'mqttproxy, reason')),
+      },
+    },
+    {
+      title: 'Proxies without their store',
+      description: 'Proxies that cannot reach the shared store, and therefore serve no clients.',
+      unit: 'short',
+      queries: { '{{mqttproxy}}': `sum by (mqttproxy) (1 - ${series('easegress_mqtt_store_up')})` },
+    },
+  ],
+];
+
+const pair = 'source_namespace, source_service, destination_namespace, destination_service';
+const pairName = '{{source_namespace}}/{{source_service}} → {{destination_namespace}}/{{destination_service}}';
+/** The caller counts a call once, whatever its retries. */
+const outgoing = 'direction="outgoing"';
+const calls = (...more: readonly string[]): string => rate('easegress_mesh_requests_total', pair, outgoing, ...more);
+const durations = rate('easegress_mesh_request_duration_seconds_bucket', `${pair}, le`, outgoing);
+
+export const meshCallPanels: Lines = [
+  [
+    {
+      title: 'Busiest calls',
+      description: 'The ten pairs of services with the most calls. Prometheus has to scrape the sidecars.',
+      unit: 'reqps',
+      queries: { [pairName]: top(calls()) },
+    },
+    {
+      title: 'Failing calls',
+      description: 'The ten pairs with the highest share of 5xx responses, after retries.',
+      unit: 'percentunit',
+      queries: { [pairName]: top(`${calls('response_code=~"5.."')} / ${calls()}`) },
+    },
+    {
+      title: 'Slowest calls',
+      description: 'The ten pairs with the highest P95.',
+      unit: 's',
+      queries: { [pairName]: top(`histogram_quantile(0.95, ${durations})`) },
+    },
+  ],
+];
+
+export const sidecarPanels: Lines = [
+  [
+    {
+      title: 'Connected sidecars',
+      description: 'Sidecars that are behind do not serve the newest configuration.',
+      unit: 'short',
+      queries: {
+        connected: gauge('sum', 'easegress_operator_sidecars'),
+        behind: gauge('sum', 'easegress_operator_sidecars_behind'),
+      },
+    },
+    {
+      title: 'Requests for certificates',
+      description: 'Requests of sidecars and proxies to the operators.',
+      unit: 'ops',
+      queries: { '{{outcome}}': rate('easegress_operator_mesh_certificates_total', 'outcome') },
+    },
+    {
+      title: 'First certificate to expire',
+      description: 'Time left. Less than a quarter of the lifetime means that renewals fail.',
+      unit: 's',
+      queries: { left: `${gauge('min', 'easegress_proxy_mesh_certificate_expiry_timestamp_seconds')} - time()` },
+    },
+  ],
+];
+
+export const registryPanels: Lines = [
+  [
+    {
+      title: 'Instances',
+      description: 'Instances of the services that pools name, and those with an address that cannot be used.',
+      unit: 'short',
+      queries: {
+        '{{registry}}': gauge('max', 'easegress_registry_instances', 'registry'),
+        '{{registry}}: ignored': gauge('max', 'easegress_registry_instances_ignored', 'registry'),
+      },
+    },
+    {
+      title: 'Stale for',
+      description: 'While a registry cannot be read, pools keep its last instances.',
+      unit: 's',
+      queries: { '{{registry}}': gauge('max', 'easegress_registry_stale_seconds', 'registry') },
+    },
+    {
+      title: 'Failed reads',
+      description: 'Reads of a registry that failed, by reason.',
+      unit: 'ops',
+      queries: { '{{registry}}: {{reason}}': rate('easegress_registry_failures_total', 'registry, reason') },
+    },
+    {
+      title: 'Announcements',
+      description: 'Instances that the leader has announced in a registry, and those that it should announce.',
+      unit: 'short',
+      queries: {
+        '{{registry}}': gauge('max', 'easegress_registry_announcements', 'registry'),
+        '{{registry}}: wanted': gauge('max', 'easegress_registry_announcements_wanted', 'registry'),
+      },
+    },
+  ],
+];
