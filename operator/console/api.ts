@@ -27,8 +27,12 @@ export interface ConsoleReads {
   '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
+  /** Most urgent first, at most 20. */
+  '/api/problems': { query: Record<string, never>; response: readonly ProblemRow[] };
   '/api/troubles': { query: Record<string, never>; response: Listing<Trouble> };
   '/api/proxies': { query: Record<string, never>; response: ProxyList };
+  '/api/mesh': { query: ListQuery; response: MeshListing };
+  '/api/brokers': { query: ListQuery; response: Listing<BrokerRow> };
   '/api/certificates': { query: ListQuery; response: Listing<CertificateRow> };
 }
 
@@ -120,10 +124,32 @@ export interface Overview {
   readonly objects: Readonly<Record<Health, number>>;
   readonly routes: number;
   readonly proxies: number;
+  readonly hasMesh: boolean;
+  readonly hasBrokers: boolean;
   /** Certificates that have expired or expire within 21 days. */
   readonly expiringCertificates: number;
   /** Problems of files that did not become objects. */
   readonly fileFindings: readonly (Finding & { readonly file: string })[];
+}
+
+/** A route or listener that differs from its own past. docs/figures.md defines the kinds. */
+export interface ProblemRow {
+  /** The id of its node. */
+  readonly id: string;
+  readonly kind: 'failing' | 'slower' | 'refusing' | 'slow' | 'recovered';
+  readonly label: string;
+  readonly object: ObjectRef | null;
+  /** Other routes to the same pipeline with the same problem. */
+  readonly moreRoutes: number;
+  readonly symptom: string;
+  /** Null if it began more than 15 minutes ago. */
+  readonly since: number | null;
+  /** Null while it continues. */
+  readonly until: number | null;
+  /** These three are empty if they are unknown, or if the person may not see them. */
+  readonly cause: { readonly object: ObjectRef | null; readonly text: string } | null;
+  readonly changes: readonly { readonly what: string; readonly time: number }[];
+  readonly lastFailure: string;
 }
 
 /** A live state that refuses or diverts requests. */
@@ -357,6 +383,30 @@ export interface ProxyRow {
 export interface ProxyList {
   readonly operatorVersion: string;
   readonly rows: readonly ProxyRow[];
+}
+
+export interface MeshRow {
+  /** `namespace/name` of the service. */
+  readonly name: string;
+  readonly object: ObjectRef;
+  /** Ready instances. Null if nothing may call the service. */
+  readonly instances: number | null;
+  readonly sidecars: number;
+  readonly versions: readonly string[];
+  /** Why some sidecars do not have the current configuration. Empty if all have it. */
+  readonly fault: string;
+}
+
+export interface MeshListing extends Listing<MeshRow> {
+  /** A replica of the operator did not answer, so its sidecars are not counted. */
+  readonly isPartial: boolean;
+}
+
+export interface BrokerRow {
+  readonly id: string;
+  readonly object: ObjectRef | null;
+  readonly listeners: readonly string[];
+  readonly states: ObjectDetail['states'];
 }
 
 /** Ordered by expiry, soonest first. */

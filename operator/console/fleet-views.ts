@@ -11,6 +11,7 @@ import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.
 import { visibleRoutes } from './nodes.ts';
 import { objectRows } from './object-views.ts';
 import { Refusal } from './refusal.ts';
+import { visibleBrokers } from './service-views.ts';
 import type { ViewContext } from './view-context.ts';
 
 const dayMs = 86_400_000;
@@ -37,6 +38,8 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
     objects,
     routes: visibleRoutes(context).length,
     proxies,
+    hasMesh: context.catalogue.objects.some((object) => object.kind === 'ServiceMesh' && context.rights.object(object)),
+    hasBrokers: visibleBrokers(context).length > 0,
     expiringCertificates: expiring.length,
     fileFindings: fileFindings.slice(0, maxListed),
   };

@@ -1,11 +1,13 @@
 // The files of the console's page, for the console's server. They hold no data, so they need no login.
 
 import path from 'node:path';
+import { gzipSync } from 'node:zlib';
 
 export interface PageFile {
   /** The value of `Content-Type`. */
   readonly type: string;
   readonly text: string;
+  readonly gzipped?: Buffer;
 }
 
 /** The texts of the built page as JSON. Only the bundle defines it (hack/bundle.ts). */
@@ -27,7 +29,7 @@ export async function loadPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
   return new Map(
     Object.entries(texts).map(([name, text]) => [
       name === 'index.html' ? '/' : `/${name}`,
-      { type: `${types[path.extname(name)]}; charset=utf-8`, text },
+      { type: `${types[path.extname(name)]}; charset=utf-8`, text, gzipped: gzipSync(text) },
     ]),
   );
 }

@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { z } from 'zod';
 import type { Log } from '#proxy/process/log.ts';
+import { acceptsGzip } from '#proxy/process/metrics-response.ts';
 import { Newcomers } from '#proxy/process/newcomers.ts';
 import type { ApiError, SessionInfo } from './api.ts';
 import { consoleLimits } from './limits.ts';
@@ -121,11 +122,14 @@ export async function startConsoleServer({
     return new Refusal(500, "The console has an internal error. The operator's log has the details.");
   };
 
-  const send = (response: ServerResponse, status: number, { type, text }: PageFile): void => {
+  const send = (response: ServerResponse, status: number, { type, text, gzipped }: PageFile): void => {
     responses.set(status, (responses.get(status) ?? 0) + 1);
     if (status === 429 || status === 503) response.setHeader('retry-after', '1');
     if (status === 401) response.setHeader('www-authenticate', 'Bearer');
-    response.writeHead(status, { ...protectiveHeaders, 'content-type': type }).end(text);
+    const packed = acceptsGzip(response.req) ? gzipped : undefined;
+    if (gzipped !== undefined) response.setHeader('vary', 'accept-encoding');
+    if (packed !== undefined) response.setHeader('content-encoding', 'gzip');
+    response.writeHead(status, { ...protectiveHeaders, 'content-type': type }).end(packed ?? text);
   };
 
   const server = createServer({ ...timeouts, maxHeaderSize: 64 * 1024 }, (request, response) => {

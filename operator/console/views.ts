@@ -13,9 +13,11 @@ import { graphQuery, showGraph } from './graph-view.ts';
 import { consoleLimits } from './limits.ts';
 import { listQuery } from './listing.ts';
 import { listObjects, listRoutes, objectQuery, objectsQuery, showObject } from './object-views.ts';
+import { listProblems } from './problem-view.ts';
 import { Refusal } from './refusal.ts';
 import { failuresQuery, listFailures, listSample, sampleQuery } from './request-views.ts';
 import type { Answer } from './server.ts';
+import { listBrokers, listMesh } from './service-views.ts';
 import type { ConsoleSource } from './source.ts';
 import { listTroubles } from './trouble-view.ts';
 import { Turns } from './turns.ts';
@@ -38,8 +40,11 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/object': view(objectQuery, showObject),
   '/api/failures': view(failuresQuery, listFailures),
   '/api/sample': view(sampleQuery, listSample),
+  '/api/problems': view(noQuery, listProblems),
   '/api/troubles': view(noQuery, listTroubles),
   '/api/proxies': view(noQuery, listProxies),
+  '/api/mesh': view(listQuery, listMesh),
+  '/api/brokers': view(listQuery, listBrokers),
   '/api/certificates': view(listQuery, listCertificates),
 };
 const readsByPath: ReadonlyMap<string, View<unknown>> = new Map(Object.entries(reads));

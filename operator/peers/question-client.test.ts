@@ -10,6 +10,7 @@ import { FleetQuestions, readAnswers, type FleetAnswers } from '#operator/publis
 import { openAuthority, type Authority } from '#operator/publish/identity/authority.ts';
 import { startPushServer } from '#operator/publish/server.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
+import { sidecarCounts, sidecarsQuestion, sumByService } from '#operator/publish/sidecar-counts.ts';
 import { maxAnswerBytes, protocolVersion, type ToProxy } from '#proxy/contract/messages.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { until } from '#test/support/fleet.ts';
@@ -33,7 +34,12 @@ const verifier = {
 };
 
 /** Connects a proxy. It stays silent where `answer` returns undefined. Returns the inputs that it was asked. */
-function addProxy(sessions: Sessions, name: string, answer: (input: unknown) => unknown): unknown[] {
+function addProxy(
+  sessions: Sessions,
+  name: string,
+  answer: (input: unknown) => unknown,
+  audiences = ['default'],
+): unknown[] {
   const asked: unknown[] = [];
   const send = (message: ToProxy): boolean => {
     if (message.type !== 'ask') return true;
@@ -42,7 +48,7 @@ function addProxy(sessions: Sessions, name: string, answer: (input: unknown) => 
     if (value !== undefined) setImmediate(() => session?.receive({ type: 'answer', id: message.id, value, error: '' }));
     return true;
   };
-  const identity = { name, audiences: ['default'], validForMs: null };
+  const identity = { name, audiences, validForMs: null };
   const session = sessions.open(identity, { send, close: () => {} }, () => Promise.resolve(identity));
   const self = { build: 'test', proxy: name, unitKinds: [], filterKinds: [] };
   session?.receive({ type: 'hello', protocol: protocolVersion, ...self, version: '', digest: '0-0' });
@@ -101,6 +107,25 @@ describe('askFleet', () => {
     expect([values(numbers), numbers.missing.map(({ who }) => who)]).toEqual([
       { a: 42 },
       ['proxy b', 'proxy c', 'proxy d'],
+    ]);
+  });
+
+  it('counts the sidecars of all replicas without asking them or the proxies', async () => {
+    await using run = new AsyncDisposableStack();
+    const { state, own, ask, replica } = await world(run);
+    state.live = ['127.0.0.10', '127.0.0.11'];
+    const other = await replica('127.0.0.11');
+    const orders = ['mesh/shop/orders'];
+    const asked = [
+      addProxy(own, 'a', () => 1, orders),
+      addProxy(other, 'b', () => 1, orders),
+      addProxy(other, 'c', () => 1),
+    ];
+    const { answers, missing } = readAnswers(await ask(sidecarsQuestion, null), sidecarCounts);
+    expect([sumByService(answers.flatMap(({ value }) => value)), missing, asked.flat()]).toEqual([
+      [{ service: 'shop/orders', connected: 2, quarantined: 0, rejecting: 0, builds: ['test'] }],
+      [],
+      [],
     ]);
   });
 

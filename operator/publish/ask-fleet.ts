@@ -9,6 +9,7 @@ import { mostQuestions, protocolVersion } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Session } from './session.ts';
 import type { Sessions } from './sessions.ts';
+import { countSidecars, sidecarsQuestion } from './sidecar-counts.ts';
 
 export interface FleetProxy {
   /** The name that the proxy gives itself; in a cluster, that of its Pod. */
@@ -52,6 +53,9 @@ export const maxShared = 1_024;
 /** Leaves room for purges, which a proxy counts against the same limit. */
 export const maxPerProxy = mostQuestions - 4;
 
+/** The sender of an answer that comes from no proxy. */
+const thisReplica: FleetProxy = { proxy: 'operator', session: '', replica: '', build: '', protocol: '' };
+
 interface Lane {
   running: number;
   /** Until when the shorter time limit applies. */
@@ -92,8 +96,14 @@ export class FleetQuestions {
   };
 
   /** Asks only the proxies of this replica, and shares nothing. */
-  readonly askOwn: AskFleet = async (question, input) =>
-    joinAnswers(await Promise.all(this.sessions.opened().map((session) => this.askOne(session, question, input))));
+  readonly askOwn: AskFleet = async (question, input) => {
+    if (question === sidecarsQuestion) {
+      return { answers: [{ ...thisReplica, value: countSidecars(this.sessions.opened('sidecars')) }], missing: [] };
+    }
+    return joinAnswers(
+      await Promise.all(this.sessions.opened().map((session) => this.askOne(session, question, input))),
+    );
+  };
 
   /**
    * For questions with side effects: shares nothing, and asks only the chosen proxies of this replica. If one belongs to

@@ -1,7 +1,7 @@
 // The page /debug/top: what `easegress top` asks an operator, and what it gets. The command prints it with `-o json`.
 
 import { z } from 'zod';
-import { statesPage } from '#proxy/contract/live-state.ts';
+import { reportedState, statesPage } from '#proxy/contract/live-state.ts';
 import { mostRows, type FigureKind } from '#proxy/contract/traffic.ts';
 
 /** In the order in which a request passes them. */
@@ -65,6 +65,8 @@ export type TopRow = z.infer<typeof row>;
 export const problemKinds = ['failing', 'slower', 'refusing', 'slow', 'recovered'] as const;
 
 const problem = z.object({
+  /** Of the route or listener, as in the rows. */
+  id: z.string().default(''),
   kind: z.enum(problemKinds),
   route: z.string(),
   object: objectKey.nullable(),
@@ -83,9 +85,25 @@ const problem = z.object({
 });
 export type Problem = z.infer<typeof problem>;
 
+const meshService = z.object({
+  /** `namespace/name`. */
+  name: z.string(),
+  object: objectKey,
+  /** Ready instances. Null if nothing may call the service. */
+  instances: z.number().nullable(),
+  /** Connected sidecars, and the first few releases that they run. */
+  sidecars: z.number(),
+  versions: z.array(z.string()),
+  /** Why some sidecars do not have the current configuration; '' = all have it. */
+  fault: z.string(),
+});
+export type MeshService = z.infer<typeof meshService>;
+
 export const topPage = z.object({
   /** Proxies that answered. */
   proxies: z.number(),
+  /** Whether there is a port for proxies to serve. */
+  hasListeners: z.boolean().default(true),
   /** Their requests are not in the figures. */
   missing: z.array(z.object({ who: z.string(), reason: z.string() })),
   /** A proxy answered, but without some of its requests. */
@@ -97,6 +115,19 @@ export const topPage = z.object({
   live: statesPage,
   /** The first few objects that are not served as they specify, and the number of all. */
   broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
+  /** The states of MQTT brokers that serve. An older operator sends neither these nor `mesh`. */
+  brokers: z.array(reportedState).default([]),
+  /** The totals of the mesh, and the first few services with a fault or without a ready instance. */
+  mesh: z
+    .object({
+      services: z.number(),
+      sidecars: z.number(),
+      isPartial: z.boolean(),
+      troubled: z.array(meshService),
+      troubledCount: z.number(),
+    })
+    .nullable()
+    .default(null),
   rows: z.array(row),
   /** More rows match than the page has. */
   isCut: z.boolean(),

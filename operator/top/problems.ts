@@ -56,6 +56,7 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
     anyFails ? readRequests(askFleet, 'error') : [],
   ]);
   const problems = worst.map(({ kind, route, symptom, since, until }, index): Problem => ({
+    id: route.id,
     kind,
     route: nameOf(units, route),
     object: objectOf(units, route.unit),
@@ -84,6 +85,7 @@ async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonl
   return found.slice(0, maxProblems).map(({ listener, kind, symptom, since, until }) => {
     const last = refusals.find((request) => request.listener === listener.id && request.pathIndex < 0);
     return {
+      id: listener.id,
       kind,
       route: `listener ${nameOf(units, listener)}`,
       object: null,

@@ -2,14 +2,15 @@
 
 import { sumFigures, type Figures, type Rate } from '#operator/figures/figures.ts';
 import type { AskFleet, MissingAnswer } from '#operator/publish/ask-fleet.ts';
-import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import type { StatesPage } from '#proxy/contract/live-state.ts';
+import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import { stepSeconds, trafficQuestion } from '#proxy/contract/traffic.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
-import { faultIn } from './fault.ts';
+import { faultIn, faultOfUnit } from './fault.ts';
+import { readMesh, type MeshServices } from './mesh.ts';
 import { nameOf, objectOf, type Units } from './names.ts';
 import { kindOfView, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
 import { readListeners, readProblems } from './problems.ts';
@@ -42,29 +43,33 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     if (question === trafficQuestion) unanswered.push(...result.missing);
     return result;
   };
-  const faultOf = (unit: string): string => {
-    const object = objectOf(units, unit);
-    return object === null ? '' : faultIn(statuses.all.get(keyOf(object))?.conditions);
-  };
-  const [listeners, table, problems, live] = await Promise.all([
+  const faultOf = (unit: string): string => faultOfUnit(units, statuses.all, unit);
+  const [listeners, table, problems, live, mesh] = await Promise.all([
     readListeners(askFleet),
     readRows(askFleet, scope, { ...query, kind: kindOfView[query.view] }),
     readProblems({ askFleet, units, changes, faultOf }, scope),
     sources.readStates(),
+    readMesh(askFleet, units),
   ]);
   const total = sumFigures(listeners.rows);
   const inScope = scope === null ? null : new Set(Object.values(scope.under).flat());
   const broken = [...statuses.all.values()].filter(
     (status) => faultIn(status.conditions) !== '' && matches?.(status.object) !== false,
   );
+  const isSelected = (unit: string): boolean =>
+    inScope === null || inScope.has(unit) || units.get(unit)?.unit.origins.some((one) => matches?.(one)) === true;
+  const states = live.states.filter(({ unit }) => isSelected(unit));
   const missing = new Map([...listeners.missing, ...unanswered].map(({ who, reason }) => [who, { who, reason }]));
   return {
     proxies: listeners.proxies,
+    hasListeners: [...units.values()].some(({ unit }) => unit.kind === 'listener' && !isSidecarListener(unit.name)),
     missing: [...missing.values()],
     isPartial: listeners.isPartial || table.isPartial,
     total: total === null ? null : trafficOf(total),
     problems,
-    live: { ...live, states: live.states.filter(({ degraded, unit }) => degraded && inScope?.has(unit) !== false) },
+    live: { ...live, states: states.filter(({ degraded }) => degraded) },
+    brokers: states.filter(({ kind, degraded }) => kind === 'broker' && !degraded),
+    mesh: meshOf({ ...mesh, services: mesh.services.filter(({ object }) => matches?.(object) !== false) }),
     broken: {
       objects: broken
         .slice(0, maxBroken)
@@ -78,6 +83,18 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
       ...trafficOf(row),
     })),
     isCut: table.isCut,
+  };
+}
+
+function meshOf({ services, isPartial }: MeshServices): TopPage['mesh'] {
+  if (services.length === 0) return null;
+  const troubled = services.filter(({ fault, instances }) => fault !== '' || instances === 0);
+  return {
+    services: services.length,
+    sidecars: services.reduce((sum, { sidecars }) => sum + sidecars, 0),
+    isPartial,
+    troubled: troubled.slice(0, maxBroken),
+    troubledCount: troubled.length,
   };
 }
 

@@ -10,7 +10,7 @@ import type { Metrics } from './metrics.ts';
 /** Rejects if the page cannot be made. If a part was already sent, the response is aborted, so that the scrape fails. */
 export async function sendMetrics(request: IncomingMessage, response: ServerResponse, metrics: Metrics): Promise<void> {
   const format = formatOf(request.headers.accept ?? '');
-  const isCompressed = qualityOf(request.headers['accept-encoding'] ?? '', /^gzip$/) > 0;
+  const isCompressed = acceptsGzip(request);
   const slices = metrics.slices(format);
   // A failure in the first slice can still be answered with 500.
   const first = await slices.next();
@@ -31,6 +31,10 @@ export async function sendMetrics(request: IncomingMessage, response: ServerResp
     const hasScraperLeft = (error as NodeJS.ErrnoException).code === 'ERR_STREAM_PREMATURE_CLOSE';
     if (!hasScraperLeft) throw error;
   }
+}
+
+export function acceptsGzip({ headers }: IncomingMessage): boolean {
+  return qualityOf(headers['accept-encoding'] ?? '', /^gzip$/) > 0;
 }
 
 /** OpenMetrics only for a scraper that names it and likes it at least as much as plain text. */

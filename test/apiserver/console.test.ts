@@ -116,6 +116,7 @@ it('shows a tenant nothing of another one, and no live requests without httpserv
     routes: await tenant.get('/api/routes'),
     graph: await tenant.get('/api/graph'),
     figures: await tenant.get('/api/figures', { id: 'all' }),
+    problems: await tenant.get('/api/problems'),
     why: await tenant.explain({ url: `theirs.test:${gateway.port}/` }),
   };
   expect(pages).toMatchObject({
@@ -123,6 +124,7 @@ it('shows a tenant nothing of another one, and no live requests without httpserv
     routes: { rows: [{ hosts: ['mine.test'] }] },
     graph: { omittedRoutes: 0 },
     figures: { requests: 1 },
+    problems: [{ label: expect.stringContaining('mine.test'), lastFailure: '' }],
     why: { answer: expect.stringContaining('may not get'), rules: [] },
   });
   expect(JSON.stringify(pages)).not.toContain(other.name);

@@ -26,7 +26,7 @@ it('shows the proxies of all replicas at any of them, and names a replica that i
     });
   }
 
-  const forwarding = `Forwarding from 127.0.0.1:${running.operator(3).debugPort} -> 9092`;
+  const forwarding = `Forwarding from 127.0.0.1:${running.operator(3).debugPort} -> 9094`;
   const script = `#!/bin/sh\necho "$@" > '${dir}/arguments'\necho '${forwarding}'\nexec /bin/sleep 60\n`;
   await writeFile(join(dir, 'kubectl'), script, { mode: 0o755 });
   const env = { PATH: dir, KUBECONFIG: server.access.kubeconfig };
@@ -50,14 +50,14 @@ it('shows the proxies of all replicas at any of them, and names a replica that i
     });
   await expect(top()).rejects.toThrow('the cluster has no operator');
   await deploy([]);
-  await expect(top()).rejects.toThrow('--set operator.debugPort=9092');
-  await deploy(['--debug-port=9092']);
+  await expect(top()).rejects.toThrow('--set operator.debugPort=9094');
+  await deploy(['--debug-port=9094']);
 
   const whole = await top();
   const figures = { proxies: 2, missing: [], rows: [{ totals: { requests: 3 } }] };
   expect([whole.code, JSON.parse(whole.out)]).toMatchObject([0, figures]);
   expect(await readFile(join(dir, 'arguments'), 'utf8')).toBe(
-    `port-forward --namespace=${namespace.name} --address=127.0.0.1 deployment/edge-operator :9092\n`,
+    `port-forward --namespace=${namespace.name} --address=127.0.0.1 deployment/edge-operator :9094\n`,
   );
 
   await fleet.stop(running.operator(2));

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { consoleCommand } from '#operator/commands/console.ts';
-import { allRights } from '#operator/console/viewer.ts';
+import { allRights, type Rights } from '#operator/console/viewer.ts';
 import { Views } from '#operator/console/views.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { ConsoleClient } from '#test/support/console-client.ts';
@@ -90,6 +90,15 @@ describe('access', () => {
     expect(await stranger.get('/api/session')).toEqual({ signIn: 'link', user: null });
     await expect(stranger.get('/api/objects')).rejects.toThrow(/^401/);
     expect((await client.send('/api/objects', undefined, { origin: `http://127.0.0.1:${port}` })).status).toBe(403);
+  });
+
+  it('compresses the page for a client that accepts it', async () => {
+    const load = async (accepted: string) => {
+      const response = await fetch(`${client.origin}/console.js`, { headers: { 'accept-encoding': accepted } });
+      return [response.headers.get('content-encoding'), await response.text()];
+    };
+    const [encoding, text] = await load('gzip;q=0');
+    expect([encoding, await load('br, gzip')]).toEqual([null, ['gzip', text]]);
   });
 
   it('refuses writes and bad input with a reason', async () => {
@@ -208,6 +217,32 @@ describe('traffic', () => {
     const { rows } = await client.get('/api/failures');
     expect(rows).toMatchObject([{ object: { name: 'web' }, failure: { layer: 'upstream' } }]);
     expect(JSON.stringify(rows)).not.toContain('card=4111');
+  });
+
+  it('says what fails, since when and why, as far as the person may see it', async () => {
+    const [problem] = await client.get('/api/problems');
+    expect(problem).toMatchObject({
+      kind: 'failing',
+      label: '/down*',
+      since: expect.closeTo(Date.now(), -6) as number,
+      cause: { object: { kind: 'Pipeline', name: 'down' } },
+      lastFailure: expect.stringContaining('ConnectFailed') as string,
+    });
+    expect((await client.get('/api/figures', { id: problem?.id ?? '' })).node.label).toBe('/down*');
+
+    using views = new Views({ control: world.control, portOffset: 0, now: Date.now }, 'cluster');
+    const seenWith = async (key: string, limits: Partial<Rights>): Promise<unknown> => {
+      const rights = { ...allRights, allTraffic: false, ...limits, key };
+      const call = { method: 'GET', path: '/api/problems', query: new URLSearchParams(), body: null } as const;
+      return JSON.parse(await views.answer(call, { name: key, rights: () => Promise.resolve(rights) }));
+    };
+    expect(await seenWith('no traffic', { traffic: () => false })).toMatchObject([
+      { cause: problem?.cause, lastFailure: '' },
+    ]);
+    expect(await seenWith('server', { object: ({ name }) => name === 'web' })).toMatchObject([
+      { cause: null, lastFailure: '' },
+    ]);
+    expect(await seenWith('pipeline', { object: ({ name }) => name === 'down' })).toEqual([]);
   });
 
   it('names a server that refuses connections', async () => {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { topCommand } from '#operator/commands/top/top.ts';
 import { topPage, type TopPage } from '#operator/top/page.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
-import { manifest, mock, pipeline, route, server } from '#test/support/manifests.ts';
+import { manifest, mock, object, pipeline, route, server } from '#test/support/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { runCommand } from '#test/support/run-command.ts';
 import { startWorld, type World } from '#test/support/world.ts';
@@ -25,6 +25,7 @@ beforeAll(async () => {
   const web = manifest(
     server('web', port, [...paths, route('/closed', 'closed')]),
     mock('home', 'hello'),
+    object('MQTTProxy', 'devices', { address: '127.0.0.1', port: await reservePort(2), anonymous: true }),
     pipeline('closed', [{ name: 'sign', kind: 'Mock', rules: [{ match: {}, code: 503 }] }]),
   );
   world = run.use(await startWorld({ manifests: { 'web.yaml': web, 'cart.yaml': cart(origin.port) }, proxies: 2 }));
@@ -73,6 +74,12 @@ describe('easegress top', () => {
     expect(await names('--view', 'pools')).toEqual(['proxy#main']);
     expect(await names('--view', 'servers')).toEqual([`127.0.0.1:${closed} in proxy#main`]);
     expect((await top('-o', 'wide')).out).toMatch(/REQ\/S:15M .* P25 .* P99\.9 +TOTAL +IN +OUT +CODES\n.* 200:100%\n/);
+  });
+
+  it('shows an MQTT broker, unless another object is named', async () => {
+    const line = /^MQTT +MQTTProxy default\/devices: broker .*is serving: connections 0/m;
+    const outputs = await Promise.all([top(), top('mqttproxy/devices'), top('home')]);
+    expect(outputs.map(({ out }) => line.test(out))).toEqual([true, true, false]);
   });
 
   it('narrows everything to an object', async () => {

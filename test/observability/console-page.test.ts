@@ -99,13 +99,14 @@ describe('with 10 objects', () => {
 
   test('the start page leads to the failing route, its pipeline and the flow', async () => {
     await openTab(page, 'Traffic');
-    await shows(page, /shop\.example\/checkout\* of HTTPServer default\/shop fails \d+% of its requests/);
+    await shows(page, /shop\.example\/checkout\* of HTTPServer default\/shop: \d+% of .* fail with \d+, since/);
+    await shows(page, /Cause: Pipeline default\/checkout: .* 1 other server works/);
     await shows(page, 'Percentiles');
     await inspect(page, '10-traffic', both);
     await page.getByRole('link', { name: 'Slow first' }).click();
     await page.getByRole('link', { name: '5 min', exact: true }).click();
     await page.waitForResponse(/graph\?window=5m.*order=latency/);
-    await page.getByRole('status').getByRole('link', { name: '/checkout' }).click();
+    await page.locator('.problems').getByRole('link', { name: '/checkout' }).click();
     await shows(page, /^Route shop\.example\/checkout/);
     await expect.poll(() => page.locator('.node.error').allInnerTexts()).toContainEqual(expect.stringMatching(/^127/));
     expect(await page.locator('.graph').innerText()).not.toContain('catalog');
@@ -242,6 +243,42 @@ test('markup in objects, file names and requests stays text', async () => {
   await shows(page, 'Takes it');
   await staysText('why');
   expect(opened.faults).toEqual([]);
+});
+
+test('a mesh and an MQTT broker get views of their own', async () => {
+  const port = await reservePort();
+  await using opened = await openConsole(browser, {
+    'all.yaml': manifest(
+      object('ServiceMesh', 'shop', { services: [{ name: 'orders' }, { name: 'stock' }] }),
+      object('MQTTProxy', 'devices', { port, anonymous: true }),
+    ),
+  });
+  const { page } = opened;
+  await openTab(page, 'Mesh');
+  await shows(page, /no sidecar\s+default\/orders\s+ServiceMesh default\/shop/);
+  await inspect(page, 'mesh');
+  await openTab(page, 'MQTT');
+  await shows(page, new RegExp(`serving\\s+MQTTProxy default/devices\\s+:${port}[^]*connections 0`));
+  await inspect(page, 'mqtt');
+  expect(opened.faults).toEqual([]);
+});
+
+test('below a path prefix, the page works with a slash and asks for one without', async () => {
+  await using opened = await openConsole(browser, {});
+  const { page, link } = opened;
+  const { origin } = new URL(link);
+  // Does what a route with a prefix does: it removes the prefix, and passes on nothing else.
+  await page.route('**/*', async (asked) => {
+    const url = asked.request().url();
+    const inner = url.replace(/\/ops\/?/, '/');
+    await asked.fulfill(inner === url ? { status: 404 } : { response: await asked.fetch({ url: inner }) });
+  });
+  await page.goto(`${origin}/ops`);
+  expect(await page.locator('body').innerText()).toContain('end the path with a slash');
+  await page.goto(`${origin}/ops/`);
+  await shows(page, 'There are no routes yet');
+  expect(await page.locator('body').innerText()).not.toContain('with a slash');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
 });
 
 test('with 10,000 objects and routes, every view stays small', { timeout: 300_000 }, async () => {

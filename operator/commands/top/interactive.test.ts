@@ -19,6 +19,7 @@ function rowOf(index: number): TopRow {
 }
 
 const problem: Problem = {
+  id: 'row0',
   kind: 'failing',
   route: hostile,
   object: null,
@@ -33,12 +34,15 @@ const problem: Problem = {
 
 const page: TopPage = {
   proxies: 1,
+  hasListeners: true,
   missing: [{ who: 'proxy b', reason: 'it did not answer' }],
   isPartial: false,
   total: rowOf(0),
   problems: Array.from({ length: 5 }, () => problem),
   live: { proxies: 1, states: [], truncated: false },
   broken: { objects: [], count: 0 },
+  brokers: [],
+  mesh: null,
   rows: Array.from({ length: 50 }, (_, index) => rowOf(index)),
   isCut: false,
 };

@@ -18,7 +18,8 @@ const maxListed = 5;
 const styles = { failing: 'red', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;
 
 /** `now` is in milliseconds since 1970. */
-export function summaryLines({ proxies, missing, isPartial, total }: TopPage, now: number): Line[] {
+export function summaryLines(page: TopPage, now: number): Line[] {
+  const { proxies, missing, isPartial, total } = page;
   const parts = [timeOf(now, 0), counted(proxies, 'proxy', 'proxies')];
   if (total !== null && total.rates.m1.requests > 0) {
     const { requests, errors, failures } = total.rates.m1;
@@ -30,7 +31,7 @@ export function summaryLines({ proxies, missing, isPartial, total }: TopPage, no
     if (total.latency !== null) parts.push(`p50 ${duration(total.latency.p50)}`, `p99 ${duration(total.latency.p99)}`);
   } else if (proxies > 0) parts.push('no requests in the last minute');
   const gaps = [
-    ...(proxies === 0 && missing.length === 0 ? ['no proxy is connected to the operator'] : []),
+    ...(lacksProxies(page) && missing.length === 0 ? ['no proxy is connected to the operator'] : []),
     ...shortened(
       missing.map(({ who, reason }) => `${who} is not in the figures: ${reason}`),
       missing.length,
@@ -43,7 +44,14 @@ export function summaryLines({ proxies, missing, isPartial, total }: TopPage, no
   return [{ text: parts.join('   '), style: 'bold' }, ...gaps.map((text) => labelled('MISSING', text, 'red'))];
 }
 
-export function problemLines({ proxies, missing, problems, live, broken }: TopPage, now: number): Line[] {
+/** A mesh can run without a proxy. */
+export function lacksProxies({ proxies, mesh, hasListeners }: TopPage): boolean {
+  return proxies === 0 && (mesh === null || hasListeners);
+}
+
+export function problemLines(page: TopPage, now: number): Line[] {
+  const { proxies, missing, problems, live, broken } = page;
+  const brokers = stateLines({ states: page.brokers, proxies: 1, truncated: false }, now);
   const states = stateLines({ ...live, truncated: false }, now);
   const untold = broken.objects.filter(({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)));
   const count = broken.count - (broken.objects.length - untold.length);
@@ -57,6 +65,24 @@ export function problemLines({ proxies, missing, problems, live, broken }: TopPa
       labelled('STATE', text),
     ),
     ...shortened(objects, count, rest).map((text) => labelled('OBJECT', text)),
+    ...meshLines(page).map((text) => labelled('MESH', text)),
+    ...shortened(brokers, brokers.length, 'are listed by `easegress status --debug`').map((text) =>
+      labelled('MQTT', text),
+    ),
+  ];
+}
+
+function meshLines({ mesh }: TopPage): string[] {
+  if (mesh === null) return [];
+  const { services, sidecars, isPartial, troubled, troubledCount } = mesh;
+  const gap = isPartial ? ', without those of an operator replica that did not answer' : '';
+  const faults = troubled.map(
+    ({ name, fault, sidecars: own }) =>
+      `service ${name}: ${fault || `no instance is ready (${counted(own, 'sidecar')} connected)`}`,
+  );
+  return [
+    `${counted(services, 'service')}, ${counted(sidecars, 'sidecar')}${gap}`,
+    ...shortened(faults, troubledCount, 'are listed in the console'),
   ];
 }
 

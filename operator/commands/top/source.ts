@@ -88,10 +88,11 @@ export class TopSource implements Disposable {
     const { namespace, name, args } = deployment;
     const port = Number(args.findLast((arg) => arg.startsWith('--debug-port='))?.split('=')[1]);
     if (port > 0) return { namespace, name, port, kubeconfig, context };
+    const hasConsole = args.some((arg) => arg.startsWith('--console='));
     throw new Error(
       `the operator ${namespace}/${name} has no debug port. Set the chart value operator.debugPort, as in: ` +
-        `helm upgrade ${deployment.release} CHART -n ${namespace} --reuse-values --set operator.debugPort=9092. ` +
-        'The proxies keep running, and keep their figures',
+        `helm upgrade ${deployment.release} CHART -n ${namespace} --reuse-values --set operator.debugPort=9094. ` +
+        `The proxies keep running, and keep their figures${hasConsole ? '. `easegress console` shows the same problems without an upgrade' : ''}`,
     );
   }
 }

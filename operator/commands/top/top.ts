@@ -10,7 +10,7 @@ import { commandFields, flagsOf, sorted } from '../arguments.ts';
 import { lines, printed } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { runInteractive, type Screen } from './interactive.ts';
-import { problemLines, summaryLines } from './report.ts';
+import { lacksProxies, problemLines, summaryLines } from './report.ts';
 import { TopSource } from './source.ts';
 import { tableLines } from './table.ts';
 
@@ -62,7 +62,7 @@ export async function topCommand(
   }
   const text = (): string => lines(textOf(page, query, { isWide: output === 'wide', now: terminal.now() }));
   terminal.out(printed(output === 'json' || output === 'yaml' ? output : 'text', page, text));
-  return page.proxies === 0 || page.missing.length > 0 ? 1 : 0;
+  return lacksProxies(page) || page.missing.length > 0 ? 1 : 0;
 }
 
 /** `cart`, `pipeline/cart` or `pipeline cart`, as with kubectl. */

@@ -14,6 +14,8 @@ import { paused, useRead } from './state/use-read.ts';
 import { CertificatesView } from './views/certificates.tsx';
 import { FailuresView } from './views/failures.tsx';
 import { LiveView } from './views/live.tsx';
+import { MeshView } from './views/mesh.tsx';
+import { MqttView } from './views/mqtt.tsx';
 import { ObjectView } from './views/object.tsx';
 import { ObjectsView } from './views/objects.tsx';
 import { ProxiesView } from './views/proxies.tsx';
@@ -30,6 +32,8 @@ interface Tab {
   readonly View: ComponentType<{ readonly overview: Overview | null }>;
   /** The number of things in it that need attention. */
   readonly problems?: (overview: Overview) => number;
+  /** Absent = the bar always has the tab. */
+  readonly isUsed?: (overview: Overview) => boolean;
 }
 
 const tabs: readonly Tab[] = [
@@ -53,6 +57,8 @@ const tabs: readonly Tab[] = [
     View: CertificatesView,
     problems: ({ expiringCertificates }) => expiringCertificates,
   },
+  { view: 'mesh', title: 'Mesh', key: 'm', View: MeshView, isUsed: ({ hasMesh }) => hasMesh },
+  { view: 'mqtt', title: 'MQTT', key: 'q', View: MqttView, isUsed: ({ hasBrokers }) => hasBrokers },
 ];
 
 export function App() {
@@ -101,7 +107,9 @@ function Console() {
 function Tabs(props: { readonly view: string; readonly overview: Overview | null }) {
   return (
     <nav aria-label="Views">
-      {tabs.map(({ view, title, problems }) => {
+      {tabs.map(({ view, title, problems, isUsed }) => {
+        const isHidden = isUsed !== undefined && (props.overview === null || !isUsed(props.overview));
+        if (isHidden && view !== props.view) return null;
         const number = props.overview === null ? 0 : (problems?.(props.overview) ?? 0);
         return (
           <a href={linkTo(view)} aria-current={view === props.view && 'page'}>

@@ -1,11 +1,12 @@
 // The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
 
-import type { GraphNode, Overview, TrafficGraph, WindowName } from '#operator/console/api.ts';
-import { duration, failureShare, plural, qualifiedName, rate, toneOf } from '../format.ts';
+import type { GraphNode, Overview, WindowName } from '#operator/console/api.ts';
+import { plural } from '../format.ts';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Choices } from '../parts/controls.tsx';
 import { FigureDetails, FigureSummary } from '../parts/figures.tsx';
+import { Problems } from '../parts/problems.tsx';
 import { Troubles } from '../parts/troubles.tsx';
 import { linkTo, linkWith, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
@@ -43,13 +44,14 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
         {(value) =>
           value.nodes.length === 0 && focus === '' ? (
             <>
-              <Problems graph={value} overview={overview} />
+              <BrokenObjects overview={overview} />
               <NoRoutes overview={overview} />
             </>
           ) : (
             <>
               <CoverageNotice coverage={value.coverage} />
-              {focus === '' && <Problems graph={value} overview={overview} />}
+              {focus === '' && <Problems />}
+              {focus === '' && <BrokenObjects overview={overview} />}
               {focus === '' && <Troubles />}
               {figures !== null && <FigureSummary figures={figures} window={window} />}
               <Card
@@ -103,29 +105,12 @@ function Origin({ node }: { readonly node: GraphNode | undefined }) {
   );
 }
 
-/** Names the route with the most failures, so that nobody has to look for it in the graph. */
-function Problems({ graph, overview }: { readonly graph: TrafficGraph; readonly overview: Overview | null }) {
-  const failing = graph.nodes
-    .flatMap(({ traffic, ...node }) =>
-      node.kind === 'route' && traffic !== null && toneOf(traffic) === 'error' ? [{ ...node, traffic }] : [],
-    )
-    .toSorted((a, b) => b.traffic.failureRate - a.traffic.failureRate);
-  const [worst] = failing;
+function BrokenObjects({ overview }: { readonly overview: Overview | null }) {
   const broken = overview?.objects.error ?? 0;
   const unread = overview?.fileFindings.length ?? 0;
-  if (worst === undefined && broken + unread === 0) return null;
+  if (broken + unread === 0) return null;
   return (
-    <Notice tone={worst === undefined ? 'warning' : 'error'}>
-      {worst !== undefined && (
-        <>
-          The route <a href={linkWith({ focus: worst.id })}>{worst.label}</a>
-          {worst.object !== null && ` of ${worst.object.kind} ${qualifiedName(worst.object)}`} fails{' '}
-          {failureShare(worst.traffic)} of its requests ({rate(worst.traffic.failureRate)}, P99{' '}
-          {duration(worst.traffic.p99)}).{' '}
-          {failing.length > 1 && `${plural(failing.length - 1, 'more route is', 'more routes are')} failing. `}
-          <a href={linkTo('failures', { kind: 'error' })}>See why</a>.{' '}
-        </>
-      )}
+    <Notice tone="warning">
       {broken > 0 && (
         <>
           <a href={linkTo('objects', { health: 'error' })}>{plural(broken, 'object has', 'objects have')} errors</a>
