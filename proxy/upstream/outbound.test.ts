@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from './outbound.ts';
@@ -9,13 +10,26 @@ let server: Server;
 let port: number;
 const asked: string[] = [];
 
+/** By path, which is also the `Content-Encoding`. */
+const compressed = new Map([
+  ['/gzip', gzipSync('answer')],
+  ['/GZIP', gzipSync('\uFEFFanswer')],
+  ['/deflate', deflateSync('answer')],
+  ['/br', brotliCompressSync('answer')],
+  ['/zstd', zstdCompressSync('answer')],
+  ['/x-gzip', gzipSync(Buffer.alloc(2 * 1024 * 1024))],
+  ['/Gzip', Buffer.from('answer')],
+]);
+
 beforeAll(async () => {
   server = createServer((request, response) => {
     let body = '';
     request.on('data', (data: Buffer) => (body += data.toString()));
     request.on('end', () => {
       asked.push(`${request.method} ${request.url} ${body}`);
+      const coded = compressed.get(request.url ?? '');
       if (request.url === '/moved') response.writeHead(302, { Location: '/' }).end();
+      else if (coded !== undefined) response.writeHead(200, { 'Content-Encoding': request.url?.slice(1) }).end(coded);
       else response.end('answer');
     });
   });
@@ -67,6 +81,17 @@ describe('a call of a filter', () => {
   it('follows no redirect, which may lead anywhere', async () => {
     const call = new Outbound(allowAll).fetch({ url: url('127.0.0.1', '/moved'), signal });
     await expect(call).rejects.toThrow('the server responds with 302');
+  });
+
+  it.each(['gzip', 'GZIP', 'deflate', 'br', 'zstd'])('reads a response with the coding %s', async (coding) => {
+    expect(await new Outbound(allowAll).read(url('127.0.0.1', `/${coding}`), signal)).toBe('answer');
+  });
+
+  it.each([
+    ['/x-gzip', 'the response is longer than 1048576 bytes when decompressed'],
+    ['/Gzip', 'the response is not valid Gzip'],
+  ])('says why it cannot decompress %s', async (path, message) => {
+    await expect(new Outbound(allowAll).fetch({ url: url('127.0.0.1', path), signal })).rejects.toThrow(message);
   });
 
   it('ends when it is given up', async () => {

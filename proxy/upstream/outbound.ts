@@ -7,6 +7,7 @@ import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } f
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
+import { contentDecoders } from '#proxy/primitives/content-codings.ts';
 import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts have a few KB. */
@@ -130,7 +131,8 @@ export class Outbound {
   async ask(call: OutboundCall): Promise<OutboundAnswer> {
     const response = await this.send(call);
     const { statusCode: status = 0, headers: fields } = response;
-    return { status, type: fields['content-type'] ?? '', body: (await readBody(response, longestBody)).toString() };
+    const body = decompressed(await readBody(response, longestBody), fields['content-encoding']);
+    return { status, type: fields['content-type'] ?? '', body: body.toString() };
   }
 
   private async send(call: OutboundCall): Promise<IncomingMessage> {
@@ -167,6 +169,19 @@ async function readBody(response: IncomingMessage, maxBytes: number): Promise<Bu
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
+}
+
+/** Calls ask for no compression, but object stores and CDNs send files as they were stored. */
+function decompressed(body: Buffer, coding = ''): Buffer {
+  const decode = contentDecoders.get(coding.toLowerCase());
+  if (decode === undefined || body.length === 0) return body;
+  try {
+    return decode(body, { maxOutputLength: longestBody });
+  } catch (cause) {
+    const fault =
+      cause instanceof RangeError ? `longer than ${longestBody} bytes when decompressed` : `not valid ${coding}`;
+    throw new Error(`the response is ${fault}`, { cause });
+  }
 }
 
 function forbidden(host: string): string {
