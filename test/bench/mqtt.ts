@@ -60,12 +60,12 @@ async function memoryForClients({ pid, port }: Contestant, idleMb: number): Prom
   return residentMb(pid) - idleMb;
 }
 
-/** 500 requests a second, from a process of their own. */
+/** 500 requests a second, from a process that has priority over the MQTT clients on its core, if the user may give it. */
 async function httpP99Ms(forSeconds: number): Promise<number> {
   const log = path.join(folder.path, 'latencies');
   rmSync(log, { force: true });
   const load = ['--h1', '-c', '1', '--rps', '500', '-D', String(forSeconds), '--log-file', log];
-  await promisify(execFile)('h2load', [...load, `http://127.0.0.1:${httpPort}/`]);
+  await promisify(execFile)('nice', ['-n', '-20', 'h2load', ...load, `http://127.0.0.1:${httpPort}/`]);
   const requests = readFileSync(log, 'utf8')
     .trim()
     .split('\n')

@@ -2,13 +2,16 @@
 // One turn of the event loop does a bounded amount of reading and writing. The rest waits in order for the next turn.
 // Writes always wait for the end of the turn, so that all packets for one client leave in one system call.
 
-/** About 2,000 small packets, or 512 KiB. */
-const workPerTurn = 2048;
-const writesPerTurn = 128;
+/** About 500 small packets, or 128 KiB. */
+const workPerTurn = 512;
+/** A backlog of writes gets as much time as the rest of the thread took since the last turn, within these bounds. */
+const writingMs = { least: 0.2, most: 2 };
 
 export class Turns {
   #work = workPerTurn;
   #scheduled = false;
+  /** When the last turn ended, if it left writers waiting. */
+  #yieldedAt = Infinity;
   readonly #readers = new Queue<{ takeTurn(): void }>();
   readonly #writers = new Queue<{ flush(): void }>();
 
@@ -38,9 +41,16 @@ export class Turns {
   }
 
   readonly #run = (): void => {
+    const othersMs = performance.now() - this.#yieldedAt;
     this.#work = workPerTurn;
     for (let left = this.#readers.length; left > 0 && !this.exhausted; left--) this.#readers.shift()?.takeTurn();
-    for (let left = Math.min(this.#writers.length, writesPerTurn); left > 0; left--) this.#writers.shift()?.flush();
+    let now = performance.now();
+    const end = now + Math.min(Math.max(othersMs, writingMs.least), writingMs.most);
+    for (let left = this.#writers.length; left > 0 && now < end; left--) {
+      this.#writers.shift()?.flush();
+      now = performance.now();
+    }
+    this.#yieldedAt = this.#writers.length > 0 ? now : Infinity;
     this.#scheduled = false;
     if (this.#readers.length + this.#writers.length > 0) this.#schedule();
   };
