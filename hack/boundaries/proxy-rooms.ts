@@ -25,7 +25,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   // MQTT over WebSocket: turns a request of an HTTP route into a byte stream for the broker.
   'proxy/mqtt/websocket': { rooms: ['proxy/exchange', 'proxy/mqtt/broker-types.ts', 'proxy/pipeline'] },
   // The MQTT broker. It takes byte streams and knows neither listeners nor pipelines.
-  'proxy/mqtt': { rooms: ['proxy/primitives'], packages: ['mqtt-packet'] },
+  'proxy/mqtt': { rooms: ['proxy/jwt', 'proxy/primitives'], packages: ['mqtt-packet'] },
   'proxy/mqtt/packet-pipelines.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline', 'proxy/primitives'] },
   'proxy/mqtt/packet-request.ts': { rooms: ['proxy/exchange', 'proxy/mqtt', 'proxy/pipeline'] },
   // WebAssembly modules that others have written.

@@ -105,6 +105,7 @@ describe('an MQTTProxy', () => {
     [{ port: 1883, certificateRefs: [{ name: 'tls' }] }, 'InvalidField spec.certificateRefs'],
     [{ useTLS: true }, 'InvalidField spec.useTLS'],
     [{ rule: [connect] }, 'spec.rule'],
+    [{ usernameClaim: 'sub' }, 'InvalidField spec.usernameClaim'],
     [{ store: { redis: { address: 'redis' } } }, 'InvalidField spec.store.redis.address'],
     [{ store: { redis: { address: 'redis:6379', password } } }, 'ValueNotFound spec.store.redis.password.valueFrom'],
   ])('serves nobody with %j', (spec, finding) => {

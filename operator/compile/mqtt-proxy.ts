@@ -68,6 +68,8 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
   const service: BrokerService = {
     anonymous: spec.anonymous,
     brokerMode: spec.brokerMode,
+    ...(spec.usernameClaim !== undefined && { usernameClaim: spec.usernameClaim }),
+    ...(sessions.takeover === 'sameUser' && { protectsSessions: true }),
     maxConnections: spec.maxAllowedConnection,
     maxPacketBytes: spec.maxPacketSize,
     retryIntervalMs: durationMs(spec.retryInterval),

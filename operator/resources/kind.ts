@@ -43,6 +43,8 @@ export interface ResourceKind {
   readonly feature?: 'mesh' | 'mqtt' | 'registries' | 'configMaps' | 'functions' | 'knative' | 'gatewayAPI';
   readonly description: string;
   readonly schema: z.ZodObject;
+  /** Translates the fields that have another type in Easegress's own form. */
+  readonly fromEasegress?: (fields: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>>;
   readonly columns: readonly {
     readonly name: string;
     readonly type: 'string' | 'integer' | 'date';

@@ -59,7 +59,7 @@ const sessionsSchema = z
     maxExpiry: durationField('How long a persistent session outlives its connection at most.')
       .refine((written) => (parseDuration(written) ?? 0) <= most * 1000, { error: 'a duration of at most 68 years' })
       .default('168h'),
-    maxSubscriptions: integer('Maximum number of subscriptions of each session.', 1, most).default(1000),
+    maxSubscriptions: integer('Maximum number of subscriptions of each session.', 1, most).default(10_000),
     maxQueuedMessages: integer('Maximum number of undelivered messages of each session.', 1, most).default(100_000),
     maxQueuedBytes: size('Maximum size of these messages.', 32),
     whenQueueFull: z
@@ -68,6 +68,10 @@ const sessionsSchema = z
         description: '`refuse` tells the publisher, so that no acknowledged message is lost. `dropOldest` makes room.',
       })
       .default('refuse'),
+    takeover: z
+      .enum(['anyUser', 'sameUser'])
+      .meta({ description: 'Who may connect with the client id of an existing session.', ...protects })
+      .default('anyUser'),
   })
   .meta({ description: 'Limits of sessions.' });
 
@@ -116,6 +120,9 @@ export const mqttProxySchema = z.strictObject({
   anonymous: flag('Admits clients although neither a Connect pipeline nor a certificate vouches for them.').default(
     false,
   ),
+  usernameClaim: requiredText('If the password is a JSON Web Token, this claim of it replaces the user name.', 256)
+    .meta(protects)
+    .optional(),
   brokerMode: flag('Delivers the messages of clients to subscribers. Otherwise only pipelines get them.').default(
     false,
   ),
@@ -154,6 +161,13 @@ export type MqttProxyFields = z.infer<typeof mqttProxySchema>;
 export type MqttProxySpec = MqttProxyFields &
   Pick<HttpServerSpec, 'certificates' | 'unusableCertificates' | 'clientCa' | 'clientCrl'>;
 
+/** In Easegress `retryInterval` is a number of seconds, and 0 stands for the default. */
+function fromEasegress(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
+  const { retryInterval, ...others } = fields;
+  if (typeof retryInterval !== 'number') return fields;
+  return retryInterval > 0 ? { ...others, retryInterval: `${retryInterval}s` } : others;
+}
+
 export const mqttProxyKind = {
   kind: 'MQTTProxy',
   group: 'easegress.megaease.com',
@@ -167,5 +181,6 @@ export const mqttProxyKind = {
   status: 'conditions',
   description: 'An MQTT broker, and the pipelines that its packets run through.',
   schema: mqttProxySchema,
+  fromEasegress,
   columns: [{ name: 'Listener', type: 'integer', jsonPath: '.spec.port' }],
 } as const satisfies ResourceKind;

@@ -10,7 +10,7 @@ import type { Reading } from './read-pipeline.ts';
 export function readMqttProxy(raw: Readonly<Record<string, unknown>>): Reading<MqttProxySpec> {
   const { value: fields, findings: first } = readFields(mqttProxySchema, raw, { at: ['spec'] });
   if (fields === null || first.some(isError)) return { value: null, findings: first };
-  const faults = [...portFaults(fields, raw), ...ruleFaults(fields), ...storeFaults(fields)];
+  const faults = [...portFaults(fields, raw), ...ruleFaults(fields), ...claimFaults(fields), ...storeFaults(fields)];
   if (faults.length > 0) return { value: null, findings: [...first, ...faults] };
   const { certificates, unusable, clientCa, clientCrl, refused, findings: ofTls } = tlsOf(fields);
   if (refused) return { value: null, findings: [...first, ...ofTls] };
@@ -41,6 +41,16 @@ function portFaults(fields: MqttProxyFields, raw: Readonly<Record<string, unknow
 
 function stated(fields: Readonly<Record<string, boolean>>): string[] {
   return Object.keys(fields).filter((field) => fields[field]);
+}
+
+function claimFaults({ usernameClaim, rules }: MqttProxyFields): Finding[] {
+  if (usernameClaim === undefined || rules.some(({ when }) => when.packetType === 'Connect')) return [];
+  return [
+    wrong(
+      ['usernameClaim'],
+      'nothing verifies the tokens; add a rule for Connect whose pipeline has a Validator with `jwt`',
+    ),
+  ];
 }
 
 function ruleFaults({ rules }: MqttProxyFields): Finding[] {

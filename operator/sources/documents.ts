@@ -186,7 +186,8 @@ function readEasegress(kind: ResourceKind, value: Mapping, location: string): Do
   const named = readName(kind, value, 'name');
   if ('code' in named) return { objects: [], findings: [named] };
   const fields = Object.fromEntries(Object.entries(value).filter(([field]) => !easegressFields.has(field)));
-  const body = withoutZeroValues(kind.schema, translatedFields(kind.schema, fields));
+  const translated = translatedFields(kind.schema, fields);
+  const body = withoutZeroValues(kind.schema, kind.fromEasegress?.(translated) ?? translated);
   return { objects: [makeObject(kind, named, value, { body, location, imported: true })], findings: [] };
 }
 

@@ -41,6 +41,10 @@ const storeLimits = z.strictObject({
 const brokerService = z.strictObject({
   anonymous: z.boolean(),
   brokerMode: z.boolean(),
+  /** The claim that replaces the user name of a client with a token. */
+  usernameClaim: z.string().min(1).optional().meta({ since: 15, protects: true }),
+  /** A client cannot take the id of another user's session. */
+  protectsSessions: z.literal(true).optional().meta({ since: 15, protects: true }),
   /** Clients per proxy. 0 is unlimited. */
   maxConnections: count,
   connectionLimit: rateLimit.optional(),

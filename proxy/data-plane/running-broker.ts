@@ -13,6 +13,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
+import { BrokerLog } from './broker-log.ts';
 
 export interface RunningKit {
   readonly log: Log;
@@ -56,16 +57,19 @@ export class RunningBroker {
     this.kit = kit;
     this.redis = service.redis;
     this.shared = service.redis !== undefined;
+    const log = new BrokerLog(kit.log, this.object, () => performance.now());
     this.store = openStore({
       limits: service.limits,
       onWill: (message, client) => this.broker.publishWill(message, client),
       onDrop: (reason, count) => void (this.storeDrops[reason] += count),
+      onFullQueue: (clientId) => log.fullQueue(clientId),
     });
     this.broker = createBroker({
       store: this.store,
       settings: settingsOf(service),
       hooks: this.hooksOf(service),
       onError: (error) => this.failed(error),
+      onIncident: (incident) => log.incident(incident),
     });
   }
 
@@ -114,9 +118,17 @@ export class RunningBroker {
 
 function settingsOf(service: BrokerService): BrokerSettings {
   const { anonymous, brokerMode, maxConnections, maxPacketBytes, retryIntervalMs } = service;
-  const { connectionLimit, clientPublishLimit } = service;
+  const { connectionLimit, clientPublishLimit, usernameClaim, protectsSessions = false } = service;
   const limits = { maxConnections, maxPacketBytes, connectionLimit, clientPublishLimit };
-  return { ...defaultBrokerSettings, anonymous, brokerMode, retryIntervalMs, ...limits };
+  return {
+    ...defaultBrokerSettings,
+    anonymous,
+    usernameClaim,
+    protectsSessions,
+    brokerMode,
+    retryIntervalMs,
+    ...limits,
+  };
 }
 
 function unavailable(): Verdict {

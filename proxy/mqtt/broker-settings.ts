@@ -3,6 +3,8 @@ import type { BrokerSettings } from './broker-types.ts';
 export const defaultBrokerSettings: BrokerSettings = {
   anonymous: false,
   brokerMode: true,
+  usernameClaim: undefined,
+  protectsSessions: false,
   maxConnections: 0,
   connectionLimit: undefined,
   clientPublishLimit: undefined,
@@ -18,8 +20,8 @@ export const defaultBrokerSettings: BrokerSettings = {
 export const fixedLimits = {
   /** Leaves room for a will, a user name and a password of the largest size. */
   connectBytes: 256 * 1024,
-  /** Each filter may run a pipeline, and all of them are answered at once. */
-  filtersInPacket: 1024,
+  /** After a reconnect, some clients repeat all their subscriptions in one packet. */
+  filtersInPacket: 10_000,
   /** Each pair costs about 100 bytes of memory for 5 bytes of a packet. */
   userProperties: 1024,
   /** Incomplete packets of all connections. Above it, a connection may hold only `alwaysBufferedBytes`. */

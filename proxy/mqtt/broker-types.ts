@@ -42,6 +42,10 @@ export interface BrokerSettings {
   readonly anonymous: boolean;
   /** Whether the messages of clients reach subscribers. Otherwise only the `publish` hook sees them. */
   readonly brokerMode: boolean;
+  /** The claim that replaces the user name of a client whose password is a JSON Web Token. */
+  readonly usernameClaim: string | undefined;
+  /** Refuses a client whose id belongs to a session of another user. Otherwise that session ends. */
+  readonly protectsSessions: boolean;
   /** Connected clients on this proxy. 0 is unlimited. */
   readonly maxConnections: number;
   /** CONNECT packets of all clients. A client over the limit is refused. */
@@ -146,6 +150,19 @@ export type CloseReason =
   | 'storeUnavailable'
   | 'internalError'
   | 'shutdown';
+
+/** What a client did not get from the broker, and why. The texts come from the client, and may be long. */
+export interface Incident {
+  /** `close` is a connection that the broker ended. The others are refused packets. */
+  readonly kind: 'connect' | 'publish' | 'subscribe' | 'close';
+  /** One of a closed set, as in the counters. */
+  readonly reason: string;
+  readonly detail?: string | undefined;
+  /** Undefined until CONNECT has been read. */
+  readonly clientId: string | undefined;
+  readonly address: string;
+  readonly topic?: string;
+}
 
 /** Plain numbers that metrics and status read when they are asked. The store counts sessions, queues and its drops. */
 export interface BrokerCounters {

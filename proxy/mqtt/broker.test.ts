@@ -1,117 +1,22 @@
-// The broker with the memory store, on streams whose other end the test controls.
 // The rules of the specifications are in test/conformance/mqtt.
 
-import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { generate, type IConnectPacket, type IPublishPacket, type Packet, parser } from 'mqtt-packet';
-import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { generate, type Packet } from 'mqtt-packet';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 
+import {
+  connected,
+  Device,
+  message,
+  payloads,
+  peer,
+  settle,
+  slowHook,
+  start,
+  subscriber,
+} from '#test/support/mqtt-device.ts';
 import { defaultBrokerSettings } from './broker-settings.ts';
-import type { Broker, BrokerSettings, PacketHooks, Peer, Verdict } from './broker-types.ts';
-import { createBroker } from './broker.ts';
-import { MemoryStore } from './store/memory-store.ts';
-import { DEFAULT_STORE_LIMITS, type Store } from './store/store.ts';
-
-const peer: Peer = { address: '192.0.2.1', port: 1, transport: 'tcp' };
-
-function start(settings: Partial<BrokerSettings> = {}, hooks: PacketHooks = {}) {
-  const errors: unknown[] = [];
-  const store: Store = new MemoryStore({
-    limits: DEFAULT_STORE_LIMITS,
-    onWill: (message, client) => broker.publishWill(message, client),
-    onDrop: () => undefined,
-  });
-  const broker = createBroker({
-    store,
-    settings: { ...defaultBrokerSettings, anonymous: true, ...settings },
-    hooks,
-    onError: (error) => errors.push(error),
-  });
-  onTestFinished(async () => {
-    await broker[Symbol.asyncDispose]();
-    await store[Symbol.asyncDispose]();
-  });
-  return { broker, store, errors };
-}
-
-async function settle(turns = 6): Promise<void> {
-  for (let turn = 0; turn < turns; turn++) await nextTurn();
-}
-
-class Device {
-  readonly writes: Buffer[] = [];
-  readonly stream: Duplex;
-  reads = true;
-  #packets: Packet[] = [];
-  #unblock: (() => void) | undefined;
-  readonly #version: 4 | 5;
-
-  constructor(broker: Broker, version: 4 | 5 = 5, from = peer) {
-    this.#version = version;
-    const decoder = parser({ protocolVersion: version }).on('packet', (packet) => this.#packets.push(packet));
-    this.stream = new Duplex({
-      read: () => undefined,
-      write: (chunk: Buffer, _encoding, done) => {
-        this.writes.push(chunk);
-        decoder.parse(chunk);
-        if (this.reads) done();
-        else this.#unblock = done;
-      },
-    });
-    broker.accept(this.stream, from);
-  }
-
-  get closed(): boolean {
-    return !this.stream.writable;
-  }
-
-  encode(packet: Packet | Buffer): Buffer {
-    return Buffer.isBuffer(packet) ? packet : generate(packet, { protocolVersion: this.#version });
-  }
-
-  /** Sends the packets in one chunk and returns what has arrived since the last call. */
-  async send(...packets: (Packet | Buffer)[]): Promise<Packet[]> {
-    if (packets.length > 0) this.stream.push(Buffer.concat(packets.map((packet) => this.encode(packet))));
-    await settle();
-    return this.#packets.splice(0);
-  }
-
-  connect(clientId: string, more: Partial<IConnectPacket> = {}): Promise<Packet[]> {
-    return this.send({ cmd: 'connect', protocolVersion: this.#version, clientId, ...more });
-  }
-
-  readAgain(): void {
-    this.reads = true;
-    this.#unblock?.();
-  }
-}
-
-async function connected(broker: Broker, clientId: string, version: 4 | 5 = 5): Promise<Device> {
-  const device = new Device(broker, version);
-  await device.connect(clientId);
-  return device;
-}
-
-async function subscriber(broker: Broker, qos: 0 | 1 | 2, version: 4 | 5 = 5): Promise<Device> {
-  const device = await connected(broker, `subscriber-${broker.counters.connects}`, version);
-  await device.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: '#', qos }] });
-  device.writes.length = 0;
-  return device;
-}
-
-function message(qos: 0 | 1 | 2, messageId = 1, more: Partial<IPublishPacket> = {}): IPublishPacket {
-  return { cmd: 'publish', topic: 't', payload: String(messageId), qos, messageId, dup: false, retain: false, ...more };
-}
-
-const payloads = (packets: Packet[]): string[] =>
-  packets.flatMap((packet) => (packet.cmd === 'publish' ? [packet.payload.toString()] : []));
-
-/** A Publish hook that answers when the test says so. */
-function slowHook() {
-  const answers: ((verdict: Verdict) => void)[] = [];
-  return { answers, publish: () => new Promise<Verdict>((resolve) => void answers.push(resolve)) };
-}
 
 function fakeTime(): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
@@ -147,6 +52,27 @@ describe('admission', () => {
     expect([broker.counters.connections, [...broker.clients()].length]).toEqual([1, 1]);
   });
 
+  it("refuses the client id of another user's session if sessions are protected", async () => {
+    const { broker } = start({ protectsSessions: true });
+    const first = new Device(broker);
+    await first.connect('a', { username: 'ada' });
+    expect(await new Device(broker).connect('a', { username: 'eve' })).toMatchObject([{ reasonCode: 0x85 }]);
+    expect(await new Device(broker, 4).connect('a')).toMatchObject([{ returnCode: 2 }]);
+    expect(first.closed).toBe(false);
+    expect(await new Device(broker).connect('a', { username: 'ada' })).toMatchObject([{ reasonCode: 0 }]);
+  });
+
+  it.each(['{}', 'null', '{', '{"sub":["a","b"]}', '{"sub":""}', '{"sub":"\\ud800"}', '{"sub":"a\\u0000"}'])(
+    'finds no user name in a token with the claims %s',
+    async (claims) => {
+      const { broker } = start({ usernameClaim: 'sub' });
+      const password = Buffer.from(`eyJh.${Buffer.from(claims).toString('base64url')}.c2ln`);
+      expect(await new Device(broker).connect('a', { username: 'ada', password })).toMatchObject([
+        { reasonCode: 0x86 },
+      ]);
+    },
+  );
+
   it('limits the rate of connections', async () => {
     const { broker } = start({ connectionLimit: { requests: 1, bytes: 0, periodMs: 60_000 } });
     await connected(broker, 'a');
@@ -171,6 +97,37 @@ describe('bad input', () => {
     const device = await connected(broker, 'a');
     expect(await device.send(Buffer.from(hex, 'hex'))).toMatchObject([{ cmd: 'disconnect', reasonCode }]);
     expect([device.closed, errors]).toEqual([true, []]);
+  });
+});
+
+describe('MQTT 3.1', () => {
+  it('allows DUP on a repeated SUBSCRIBE, PUBREL and UNSUBSCRIBE, which later versions forbid', async () => {
+    const { broker } = start();
+    const repeated = Buffer.from('8a06000100017400' + '6a020002' + 'aa050003000174', 'hex');
+    const old = new Device(broker, 4);
+    await old.connect('a', { protocolId: 'MQIsdp', protocolVersion: 3 });
+    expect(await old.send(repeated)).toMatchObject([{ cmd: 'suback' }, { cmd: 'pubcomp' }, { cmd: 'unsuback' }]);
+    const recent = await connected(broker, 'b', 4);
+    expect([await recent.send(repeated), recent.closed]).toEqual([[], true]);
+  });
+});
+
+describe('incidents', () => {
+  it('name the client and the reason, which MQTT 3 cannot tell the client', async () => {
+    const refuse = () => ({ kind: 'refuse', reason: 'notAuthorized' }) as const;
+    const { broker, incidents } = start({}, { publish: refuse, subscribe: refuse });
+    await connected(broker, 'twin', 4);
+    await (await connected(broker, 'twin', 4)).send(Buffer.from('42020001', 'hex'));
+    await (await subscriber(broker, 0, 4)).send(message(1));
+    await (await connected(broker, 'polite', 4)).send({ cmd: 'disconnect' });
+    await new Device(broker).connect('late', { properties: { authenticationMethod: 'SCRAM' } });
+    expect(incidents).toMatchObject([
+      { kind: 'close', reason: 'takenOver', clientId: 'twin', address: peer.address },
+      { kind: 'close', reason: 'malformed', clientId: 'twin', detail: expect.stringContaining('0x42') },
+      { kind: 'subscribe', reason: 'notAuthorized', topic: '#' },
+      { kind: 'publish', reason: 'notAuthorized', topic: 't' },
+      { kind: 'connect', reason: 'badCredentials', clientId: 'late' },
+    ]);
   });
 });
 
@@ -211,6 +168,16 @@ describe('delivery', () => {
       await device.connect('a', { clean: false, properties: { sessionExpiryInterval: 60 } });
       expect(await device.send({ cmd: 'pubrel', messageId: 1 })).toMatchObject([{ cmd: 'pubcomp', reasonCode }]);
     }
+  });
+
+  it('takes thousands of subscriptions in one packet, over several turns', async () => {
+    const { broker, store } = start();
+    const device = await connected(broker, 'hub', 4);
+    const subscriptions = Array.from({ length: 3000 }, (_, index) => ({ topic: `t/${index}`, qos: 1 as const }));
+    await device.send({ cmd: 'subscribe', messageId: 1, subscriptions });
+    expect(store.figures().subscriptions).toBeLessThan(3000);
+    await settle(30);
+    expect(await device.send()).toMatchObject([{ granted: subscriptions.map(() => 1) }]);
   });
 
   it('keeps the order of user properties', async () => {
@@ -267,7 +234,7 @@ describe('delivery', () => {
     device.reads = false;
     for (let count = 0; count < 60; count++) {
       device.stream.push(Buffer.alloc(4000, 'c000', 'hex'));
-      await nextTurn();
+      await settle();
     }
     expect(device.stream.isPaused()).toBe(true);
     expect(broker.counters.receivedBytes).toBeLessThan(100_000);
@@ -343,6 +310,18 @@ describe('the Publish hook', () => {
 });
 
 describe('a will', () => {
+  it("comes before the messages of the client's next connection, however long its pipeline takes", async () => {
+    const { answers, publish } = slowHook();
+    const { broker } = start({}, { publish: (_client, _message, isWill) => (isWill ? publish() : undefined) });
+    const watcher = await subscriber(broker, 0);
+    await new Device(broker, 4).connect('plug', { will: { topic: 't', payload: 'offline', qos: 1, retain: true } });
+    const plug = await connected(broker, 'plug', 4);
+    const online = message(0, 1, { payload: 'online', retain: true });
+    expect(await plug.send(online, message(0, 2), { cmd: 'pingreq' })).toMatchObject([{ cmd: 'pingresp' }]);
+    answers[0]?.(undefined);
+    expect(payloads(await watcher.send())).toEqual(['offline', 'online', '2']);
+  });
+
   it('reaches the Publish hook with the name in the certificate of its client', async () => {
     const names: unknown[] = [];
     const { broker } = start({}, { publish: (client) => void names.push(client.peer.certificate?.commonName) });

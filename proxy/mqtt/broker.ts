@@ -3,9 +3,9 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
-import type { Broker, BrokerCounters, BrokerSettings, Client, PacketHooks } from './broker-types.ts';
+import type { Broker, BrokerCounters, BrokerSettings, Client, Incident, PacketHooks, Refusal } from './broker-types.ts';
 import { Connection } from './connection/connection.ts';
-import { ask, type BrokerContext } from './connection/context.ts';
+import { ask, type BrokerContext, reportRefusal } from './connection/context.ts';
 import { RateWindow } from './connection/rate-window.ts';
 import { Turns } from './connection/turns.ts';
 import type { Message, Store, StoreOptions } from './store/store.ts';
@@ -17,8 +17,10 @@ export interface BrokerOptions {
   readonly store: Store;
   readonly settings: BrokerSettings;
   readonly hooks: PacketHooks;
-  /** A hook threw, a will could not be stored, or the broker has a bug. Faults of clients are only counted. */
+  /** A hook threw, a will could not be stored, or the broker has a bug. */
   readonly onError: (error: unknown) => void;
+  /** Clients can cause any number of these. */
+  readonly onIncident: (incident: Incident) => void;
 }
 
 const tickMs = 500;
@@ -35,9 +37,10 @@ export function createBroker(options: BrokerOptions): Broker {
     encoder: new PublishEncoder(),
     connectRate: new RateWindow(),
     links: new Map(),
+    wills: new Map(),
   };
   const connections = new Set<Connection>();
-  const wills = new Set<Promise<void>>();
+  const { wills } = context;
   const timer = setInterval(() => {
     const now = performance.now();
     for (const connection of connections) if (!connection.tick(now)) connections.delete(connection);
@@ -55,10 +58,12 @@ export function createBroker(options: BrokerOptions): Broker {
       context.hooks = hooks;
     },
     publishWill(message, owner) {
-      const done: Promise<void> = publishWill(context, message, owner)
-        .catch(context.onError)
-        .finally(() => wills.delete(done));
-      wills.add(done);
+      const { clientId } = owner;
+      const published = publishWill(context, message, owner).catch(context.onError);
+      const done: Promise<unknown> = Promise.all([wills.get(clientId), published]).then(
+        () => wills.get(clientId) === done && wills.delete(clientId),
+      );
+      wills.set(clientId, done);
     },
     clients: () => Array.from(context.links.values(), (link) => link.client),
     disconnect(clientId) {
@@ -81,7 +86,7 @@ export function createBroker(options: BrokerOptions): Broker {
       clearInterval(timer);
       for (const connection of connections) connection.shutDown();
       await nextTurn();
-      await Promise.all(wills);
+      await Promise.all(wills.values());
       for (const connection of connections) connection.destroy();
       connections.clear();
     },
@@ -111,15 +116,16 @@ async function publishWill(
     data: undefined,
   };
   const answer = hook && ask(context, () => hook(client, will, true));
-  // Without a pipeline the will must come before anything that the client's next connection publishes.
   const verdict = answer instanceof Promise ? await answer : answer;
-  if (verdict?.kind === 'refuse' || (verdict?.kind === 'replace' && !isTopicName(verdict.topic))) {
+  const refuse = (reason: Refusal): void => {
     context.counters.dropped.refused++;
-    return;
-  }
+    reportRefusal(context, client, { kind: 'publish', reason, topic: will.topic });
+  };
+  if (verdict?.kind === 'refuse') return refuse(verdict.reason);
+  if (verdict?.kind === 'replace' && !isTopicName(verdict.topic)) return refuse('invalid');
   if (verdict?.kind === 'consume' || !context.settings.brokerMode) return;
   const message = verdict ? { ...will, topic: verdict.topic, payload: verdict.payload } : will;
-  if ((await context.store.publish(message)) === 'quotaExceeded') context.counters.dropped.refused++;
+  if ((await context.store.publish(message)) === 'quotaExceeded') refuse('quotaExceeded');
 }
 
 function newCounters(): BrokerCounters {

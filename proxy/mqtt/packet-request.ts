@@ -6,6 +6,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { Context } from '#proxy/pipeline/context.ts';
 import type { Packet } from '#proxy/pipeline/packet.ts';
 import type { Client, CloseReason, Publication } from './broker-types.ts';
+import { tokenOf } from './wire/token.ts';
 
 export interface PacketFacts {
   readonly type: Packet['type'];
@@ -36,8 +37,9 @@ export function packetContext(client: Client, facts: PacketFacts): Context {
   ctx.packet = { type, clientId, username, password, topic, qos, isBanned: false };
   const userProperties = Object.fromEntries(message?.properties?.userProperties ?? []);
   const retain = message?.retain ?? false;
+  const commonName = peer.certificate?.commonName ?? '';
   // Templates have integers as bigint.
-  ctx.data['mqtt'] = { type, clientId, username, topic, qos: BigInt(qos), retain, userProperties };
+  ctx.data['mqtt'] = { type, clientId, username, commonName, topic, qos: BigInt(qos), retain, userProperties };
   return ctx;
 }
 
@@ -74,8 +76,8 @@ function escape(text: string): string {
 }
 
 function authorization(username: string | undefined, password: Buffer = Buffer.alloc(0)): string | undefined {
-  const text = password.toString('latin1');
-  if (/^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(text)) return `Bearer ${text}`;
+  const token = tokenOf(password);
+  if (token !== undefined) return `Bearer ${token}`;
   // With a colon in the name, a filter would verify another user than the one that later packets carry (RFC 7617 2).
   if (username === undefined || username.includes(':')) return undefined;
   return `Basic ${Buffer.concat([Buffer.from(`${username}:`), password]).toString('base64')}`;

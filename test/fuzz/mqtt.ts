@@ -99,7 +99,13 @@ async function play(pieces: readonly Buffer[], version: Version): Promise<unknow
   const errors: unknown[] = [];
   await using store = new MemoryStore({ limits: DEFAULT_STORE_LIMITS, onWill: () => {}, onDrop: () => {} });
   const settings = { ...defaultBrokerSettings, anonymous: true, brokerMode: true };
-  await using broker = createBroker({ store, settings, hooks: {}, onError: (error) => void errors.push(error) });
+  await using broker = createBroker({
+    store,
+    settings,
+    hooks: {},
+    onError: (error) => void errors.push(error),
+    onIncident: () => undefined,
+  });
   const witnesses = ([4, 5] as const).map((each) => {
     const witness = attach(broker, each);
     witness.stream.push(encode({ cmd: 'connect', clientId: `witness${each}` }, each));

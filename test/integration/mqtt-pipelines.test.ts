@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
@@ -13,13 +13,22 @@ import { startWorld, type World } from '#test/support/world.ts';
 
 const rest = new AsyncDisposableStack();
 const calls: { readonly url: string; readonly headers: IncomingHttpHeaders; readonly body: string }[] = [];
-const ports = { own: 0, easegress: 0, service: 0 };
+const ports = { own: 0, easegress: 0, tokens: 0, service: 0 };
 let world: World;
 
 const rules = (pipelines: Record<string, string>) =>
   Object.entries(pipelines).map(([packetType, name]) => ({ when: { packetType }, pipeline: name }));
 const page = readFileSync(new URL('../../docs/mqtt-pipelines.md', import.meta.url), 'utf8');
-const ownTopics = /```yaml\n([^]*?)```/.exec(page)?.[1] ?? '';
+const ownTopics = /```yaml\n(apiVersion[^]*?)```/.exec(page)?.[1] ?? '';
+
+const secret = 'a secret that is long enough for HS256';
+
+function tokenFor(sub: string, key = secret): string {
+  const text = [{ alg: 'HS256' }, { sub }]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  return `${text}.${createHmac('sha256', key).update(text).digest('base64url')}`;
+}
 
 function publishPipeline(): string {
   const url = `http://127.0.0.1:${ports.service}`;
@@ -34,7 +43,7 @@ function publishPipeline(): string {
 }
 
 beforeAll(async () => {
-  for (const name of ['own', 'easegress', 'service'] as const) ports[name] = await reservePort();
+  for (const name of ['own', 'easegress', 'tokens', 'service'] as const) ports[name] = await reservePort();
   const service = createServer((request, response) => {
     void text(request).then((body) => {
       calls.push({ url: request.url ?? '', headers: request.headers, body });
@@ -57,7 +66,14 @@ beforeAll(async () => {
   );
   const saltedSha256Pass = '1bc1a361f17092bc7af4b2f82bf9194ea9ee2ca49eb2e53e39f555bc1eeaed74';
   const easegress = manifest(
-    { kind: 'MQTTProxy', name: 'old', address: '127.0.0.1', port: ports.easegress, rules: rules({ Connect: 'auth' }) },
+    {
+      kind: 'MQTTProxy',
+      name: 'old',
+      address: '127.0.0.1',
+      port: ports.easegress,
+      retryInterval: 30,
+      rules: rules({ Connect: 'auth' }),
+    },
     {
       kind: 'Pipeline',
       name: 'auth',
@@ -66,7 +82,20 @@ beforeAll(async () => {
       filters: [{ name: 'auth', kind: 'MQTTClientAuth', salt: 'salt', auth: [{ username: 'test', saltedSha256Pass }] }],
     },
   );
+  const tokens = manifest(
+    object('MQTTProxy', 'tokens', {
+      address: '127.0.0.1',
+      port: ports.tokens,
+      usernameClaim: 'sub',
+      sessions: { takeover: 'sameUser' },
+      rules: rules({ Connect: 'tokens', Subscribe: 'own-topics' }),
+    }),
+    pipeline('tokens', [
+      { name: 'token', kind: 'Validator', jwt: { algorithm: 'HS256', secret: Buffer.from(secret).toString('hex') } },
+    ]),
+  );
   const manifests = {
+    'tokens.yaml': tokens,
     'own.yaml': own,
     'topics.yaml': ownTopics,
     'messages.yaml': publishPipeline(),
@@ -103,6 +132,17 @@ describe('pipelines for packets', () => {
     const options = { port: ports.easegress, protocolVersion: 4, username: 'test' } as const;
     expect((await connect({ ...options, password: 'test' })).connected).toBe(true);
     await expect(connect({ ...options, password: 'wrong' })).rejects.toMatchObject({ code: 5 });
+  });
+
+  it('see the user that a token names, who cannot take the session of another', async () => {
+    const as = (password: string, clientId: string) =>
+      connect({ port: ports.tokens, username: 'ada', password, clientId });
+    await expect(as(tokenFor('ada', 'forged'), 'lamp')).rejects.toMatchObject({ code: 0x86 });
+    await as(tokenFor('ada'), 'lamp');
+    await expect(as(tokenFor('eve'), 'lamp')).rejects.toMatchObject({ code: 0x85 });
+    const eve = await as(tokenFor('eve'), 'door');
+    await eve.subscribeAsync('devices/eve/#');
+    await expect(eve.subscribeAsync('devices/ada/#')).rejects.toThrow('Not authorized');
   });
 
   it('confine subscriptions with the example of the manual', async () => {

@@ -29,7 +29,7 @@ export class StoreClient implements Receiver {
     const client = new StoreClient();
     const defaults = { clientId, cleanStart: false, expirySeconds: 600, receiveMaximum: 100 };
     const session = await store.open({ ...defaults, ...request }, client);
-    if (session === 'quotaExceeded') throw new Error(session);
+    if (typeof session === 'string') throw new Error(session);
     client.session = session;
     session.resume();
     return client;

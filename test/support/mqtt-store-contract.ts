@@ -21,6 +21,7 @@ interface World {
   readonly wills: Message[];
   readonly willOwners: unknown[];
   readonly drops: Record<string, number>;
+  readonly fullQueues: Set<string>;
   readonly open: (clientId: string, request?: Partial<OpenRequest>) => Promise<StoreClient>;
   /** Closes the connection without its will, and waits until the store has noticed. */
   readonly leave: (client: StoreClient, clientId: string) => Promise<void>;
@@ -47,6 +48,7 @@ export function describeStore(name: string, create: CreateStore, time: Time = re
     const wills: Message[] = [];
     const willOwners: unknown[] = [];
     const drops: Record<string, number> = {};
+    const fullQueues = new Set<string>();
     const store = await create({
       limits: { ...DEFAULT_STORE_LIMITS, ...limits },
       onWill(will, owner) {
@@ -54,6 +56,7 @@ export function describeStore(name: string, create: CreateStore, time: Time = re
         willOwners.push(owner);
       },
       onDrop: (reason, count) => void (drops[reason] = (drops[reason] ?? 0) + count),
+      onFullQueue: (clientId) => void fullQueues.add(clientId),
     });
     onTestFinished(async () => store[Symbol.asyncDispose]());
     return {
@@ -61,6 +64,7 @@ export function describeStore(name: string, create: CreateStore, time: Time = re
       wills,
       willOwners,
       drops,
+      fullQueues,
       open: (clientId, request) => StoreClient.open(store, clientId, request),
       async leave(client, clientId) {
         client.session.close({ publishWill: false });
@@ -277,6 +281,16 @@ function sessions(start: Start): void {
     await expect.poll(() => again.ended, soon).toBe('takenOver');
   });
 
+  it('can keep a session from other users, with or without its client', async () => {
+    const { open, leave } = await start();
+    const [owner, other] = ['ada', 'eve'].map((username) => ({ username, sparesOthers: true }));
+    const first = await open('c', owner);
+    await expect(open('c', other)).rejects.toThrow('ofAnotherUser');
+    await leave(first, 'c');
+    await expect(open('c', other)).rejects.toThrow('ofAnotherUser');
+    expect([first.ended, (await open('c', owner)).session.present]).toEqual([undefined, true]);
+  });
+
   it('lists sessions in pages, and ends them', async () => {
     const { store, open, leave, publish } = await start();
     const lamp = await open('lamp-2', { username: 'u', address: '192.0.2.1' });
@@ -419,7 +433,7 @@ function bounds(start: Start): void {
   it.each([{ maxQueuedMessages: 2 }, { maxQueuedBytes: 25_000 }])(
     'refuses a message for all subscribers when a persistent queue reaches %o',
     async (limits) => {
-      const { store, open, leave, publish, drops } = await start(limits);
+      const { store, open, leave, publish, drops, fullQueues } = await start(limits);
       const [away, here, publisher] = [await open('away'), await open('here'), await open('p')];
       await away.subscribe('t/#');
       await leave(away, 'away');
@@ -432,7 +446,7 @@ function bounds(start: Start): void {
       await store.publish(message('u/2', 'later'));
       await here.gets('later');
       await (await open('away')).gets(large, large);
-      expect(drops).toEqual({});
+      expect([drops, [...fullQueues]]).toEqual([{}, ['away']]);
     },
   );
 

@@ -6,6 +6,7 @@ import type { BrokerCounters, Client, Peer, Refusal } from '../broker-types.ts';
 import type { OpenRequest, Receiver, Session, Will } from '../store/store.ts';
 import { code } from '../wire/codes.ts';
 import type { Connect, Version } from '../wire/decode.ts';
+import { claimOf, tokenOf } from '../wire/token.ts';
 import { ask, type BrokerContext, toMessage } from './context.ts';
 
 export interface Applicant {
@@ -47,9 +48,15 @@ export async function admit(
   const { connect, version, peer, receiver } = applicant;
   const early = screen(broker, applicant);
   if (early) return settle(early);
+  const username = userOf(connect, broker.settings.usernameClaim);
+  if (username === null) {
+    return settle(
+      refused('badCredentials', `The token has no user name in its claim ${broker.settings.usernameClaim}.`),
+    );
+  }
   const client: Client = {
     clientId: connect.clientId || `auto-${randomUUID()}`,
-    username: connect.username,
+    username,
     version,
     peer,
     keepAliveSeconds: connect.keepAliveSeconds,
@@ -80,6 +87,7 @@ export async function admit(
     const session = answer instanceof Promise ? await answer.catch(() => undefined) : answer;
     if (session === undefined) outcome = refused('unavailable', 'The session store is unavailable.');
     else if (session === 'quotaExceeded') outcome = refused(session, 'The broker has reached its limit of sessions.');
+    else if (session === 'ofAnotherUser') outcome = invalidId('The client id belongs to a session of another user.');
     else outcome = { kind: 'admitted', client, session };
   } finally {
     broker.opening--;
@@ -101,7 +109,7 @@ function screen(broker: BrokerContext, { connect, version, peer, bytes }: Applic
     return { ...refused('quotaExceeded', 'Too many clients are connecting.'), code: code.connectionRateExceeded };
   }
   if (connect.clientId === '' && (version === 3 || (version === 4 && !connect.cleanStart))) {
-    return { kind: 'refused', reason: 'invalidClientId', code: code.invalidClientId, text: undefined };
+    return invalidId('The client id is empty.');
   }
   if (connect.properties.authenticationMethod !== undefined) {
     const text = 'Enhanced authentication is not supported. Use a password or a client certificate.';
@@ -111,6 +119,17 @@ function screen(broker: BrokerContext, { connect, version, peer, bytes }: Applic
     return refused('notAuthorized', 'The MQTTProxy has no Connect pipeline or client CA, and anonymous is not true.');
   }
   return undefined;
+}
+
+/** The Connect pipeline verifies the token afterwards, as it would a name and its password. */
+function userOf({ username, password }: Connect, claim: string | undefined): string | undefined | null {
+  if (claim === undefined) return username;
+  const token = tokenOf(password);
+  return token === undefined ? username : claimOf(token, claim);
+}
+
+function invalidId(text: string): Refused {
+  return { kind: 'refused', reason: 'invalidClientId', code: code.invalidClientId, text };
 }
 
 function refused(reason: Refusal, text?: string): Refused {
@@ -125,6 +144,7 @@ function openRequest(broker: BrokerContext, connect: Connect, client: Client): O
     commonName,
     address: client.peer.address,
     cleanStart: connect.cleanStart,
+    sparesOthers: broker.settings.protectsSessions,
     expirySeconds: requestedExpiry(connect, client.version),
     receiveMaximum: Math.min(connect.properties.receiveMaximum ?? Infinity, broker.settings.receiveMaximum),
     will: connect.will && { ...toWill(connect.will), commonName },

@@ -20,6 +20,7 @@ import {
   decodeSubscribe,
   decodeUnsubscribe,
   decodeVersion,
+  ignoreFlags,
   type Version,
 } from '../wire/decode.ts';
 import { encodeConnack, encodeFarewell } from '../wire/encode.ts';
@@ -39,6 +40,8 @@ const pingresp = 0xd000;
 /** A control packet costs about as much CPU as this many bytes of messages. */
 const controlPacketCost = 8192;
 const maxPendingReplies = 1024;
+/** These are normal, or are reported where they are decided. */
+const unreported = new Set<CloseReason>(['client', 'connectionLost', 'shutdown', 'refused', 'storeUnavailable']);
 
 export class Connection implements Receiver {
   closed = false;
@@ -169,9 +172,12 @@ export class Connection implements Receiver {
     if (this.closed) return;
     this.closed = true;
     this.#since = performance.now();
-    const { counters, links, hooks, onError } = this.#broker;
+    const { counters, links, hooks, onError, onIncident } = this.#broker;
     const link = this.#link;
     counters.closed[reason]++;
+    if (!unreported.has(reason)) {
+      onIncident({ kind: 'close', reason, detail: text, clientId: link?.client.clientId, address: this.#peer.address });
+    }
     if (reasonCode !== undefined) {
       const to = { version: this.#version, admitted: link !== undefined, maxPacketBytes: this.#maxSendBytes };
       const farewell = encodeFarewell(to, reasonCode, text);
@@ -248,6 +254,7 @@ export class Connection implements Receiver {
       ) {
         return true;
       }
+      if (this.#version === 3) ignoreFlags(inbox);
       const size = inbox.end - inbox.start;
       if (turns.exhausted) {
         this.#waiting = true;
@@ -297,8 +304,10 @@ export class Connection implements Receiver {
     const broker = this.#broker;
     const { counters, settings } = broker;
     if (outcome.kind === 'refused') {
-      counters.refusedConnects[outcome.reason]++;
-      this.close('refused', outcome.code, outcome.text);
+      const { reason, text: detail } = outcome;
+      counters.refusedConnects[reason]++;
+      broker.onIncident({ kind: 'connect', reason, detail, clientId: connect.clientId, address: this.#peer.address });
+      this.close('refused', outcome.code, detail);
       return;
     }
     const { client, session } = outcome;
@@ -360,7 +369,10 @@ export class Connection implements Receiver {
       case header.auth:
         throw new Violation(code.protocolError, `A client must not send packet type ${inbox.header >> 4} here.`);
       default:
-        throw new Violation(code.malformed, 'The packet has a reserved type or reserved flags.');
+        throw new Violation(
+          code.malformed,
+          `The first byte, 0x${inbox.header.toString(16)}, has a reserved type or flags.`,
+        );
     }
   }
 

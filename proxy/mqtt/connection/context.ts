@@ -5,6 +5,7 @@ import type {
   BrokerSettings,
   Client,
   CloseReason,
+  Incident,
   PacketHooks,
   Publication,
   Refusal,
@@ -32,7 +33,10 @@ export interface BrokerContext {
   readonly connectRate: RateWindow;
   /** The admitted connections by client id. */
   readonly links: Map<string, Link>;
+  /** Wills that are due and not stored yet, by client id. The promises never reject. */
+  readonly wills: Map<string, Promise<unknown>>;
   readonly onError: (error: unknown) => void;
+  readonly onIncident: (incident: Incident) => void;
 }
 
 /** A connection whose client was admitted. */
@@ -74,6 +78,14 @@ export function ask(broker: BrokerContext, hook: () => Answer<Verdict>): Answer<
 function failed(broker: BrokerContext, error: unknown): Verdict {
   broker.onError(error);
   return { kind: 'refuse', reason: 'unavailable' };
+}
+
+export function reportRefusal(
+  { onIncident }: BrokerContext,
+  { clientId, peer }: Client,
+  packet: Required<Pick<Incident, 'kind' | 'reason' | 'topic'>>,
+): void {
+  onIncident({ ...packet, clientId, address: peer.address });
 }
 
 /** DISCONNECT has no "server unavailable". "Server busy" also tells a client to come back. */

@@ -10,7 +10,7 @@ import type { Answer, PublishResult } from '../store/store.ts';
 import { isTopicName } from '#proxy/primitives/mqtt-topics.ts';
 import { code, header, Violation } from '../wire/codes.ts';
 import type { Publish } from '../wire/decode.ts';
-import { ask, closeForStore, type Link, refusalCodes, toMessage } from './context.ts';
+import { ask, closeForStore, type Link, refusalCodes, reportRefusal, toMessage } from './context.ts';
 
 const maxPendingBytes = 1024 * 1024;
 
@@ -42,8 +42,12 @@ export class Publisher {
   /** Identifiers of QoS 2 until PUBREC, and for the Receive Maximum of MQTT 5 until PUBCOMP. */
   #unfinished: Set<number> | undefined;
 
+  /** The will of the client's previous connection. Its "offline" must not follow the "online" of this one. */
+  #will: Promise<unknown> | undefined;
+
   constructor(link: Link) {
     this.#link = link;
+    this.#will = link.broker.wills.get(link.client.clientId);
   }
 
   get idle(): boolean {
@@ -68,6 +72,10 @@ export class Publisher {
     const hook = broker.hooks.publish;
     let verdict: Answer<Verdict> = repeated ? consumed : undefined;
     if (hook && !repeated) verdict = ask(broker, () => hook(client, packet, false));
+    if (this.#will) {
+      verdict = Promise.all([verdict, this.#will]).then(([settled]) => settled);
+      this.#will = undefined;
+    }
 
     if (verdict instanceof Promise) {
       const pending = this.#enqueue(packet, bytes, 'awaited');
@@ -181,7 +189,12 @@ export class Publisher {
     const { qos, packetId } = packet;
     const version5 = client.version === 5;
     const refused = outcome >= code.unspecified;
-    if (refused) broker.counters.dropped.refused++;
+    if (refused) {
+      broker.counters.dropped.refused++;
+      const ofStore = outcome === code.quotaExceeded ? 'quotaExceeded' : 'invalid';
+      const reason = verdict?.kind === 'refuse' ? verdict.reason : ofStore;
+      reportRefusal(broker, client, { kind: 'publish', reason, topic: packet.topic });
+    }
     if (qos === 2 && (refused || !version5)) this.#unfinished?.delete(packetId);
     if (qos !== 0 && (version5 || !refused)) {
       // A pipeline may have passed the message on, so "no matching subscribers" would mislead.

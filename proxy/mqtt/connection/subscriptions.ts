@@ -1,11 +1,16 @@
 // SUBSCRIBE and UNSUBSCRIBE. The connection reads no further packet until they are answered.
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import type { Verdict } from '../broker-types.ts';
 import type { Answer, Subscription } from '../store/store.ts';
 import { isTopicFilter } from '#proxy/primitives/mqtt-topics.ts';
 import { code, Violation } from '../wire/codes.ts';
 import { encodeSuback, encodeUnsuback } from '../wire/encode.ts';
-import { ask, closeForStore, type Link, refusalCodes } from './context.ts';
+import { ask, closeForStore, type Link, refusalCodes, reportRefusal } from './context.ts';
+
+/** A long list of filters is handled in slices of this size, so that other work of the thread goes on. */
+const filtersPerTurn = 128;
 
 export async function subscribe(link: Link, packetId: number, subscriptions: readonly Subscription[]): Promise<void> {
   const { broker, client, session, outbox } = link;
@@ -13,7 +18,10 @@ export async function subscribe(link: Link, packetId: number, subscriptions: rea
   const codes = await applyEach(link, subscriptions, {
     check: hook && (({ filter, qos }) => hook(client, filter, qos)),
     apply: (subscription) => session.subscribe(subscription),
-    codeOf: (done, { qos }) => (done ? qos : code.quotaExceeded),
+    codeOf(done, { qos, filter }) {
+      if (!done) reportRefusal(broker, client, { kind: 'subscribe', reason: 'quotaExceeded', topic: filter });
+      return done ? qos : code.quotaExceeded;
+    },
   });
   if (!codes) return;
   outbox.reply(encodeSuback(client.version, packetId, codes));
@@ -46,6 +54,21 @@ interface Steps<Item> {
 
 /** Returns a reason code for each item, or nothing if the connection has ended. */
 async function applyEach<Item extends { readonly filter: string }>(
+  link: Link,
+  items: readonly Item[],
+  steps: Steps<Item>,
+): Promise<number[] | undefined> {
+  const codes: number[] = [];
+  while (codes.length < items.length) {
+    if (codes.length > 0) await nextTurn();
+    const slice = await applySlice(link, items.slice(codes.length, codes.length + filtersPerTurn), steps);
+    if (!slice) return undefined;
+    codes.push(...slice);
+  }
+  return codes;
+}
+
+async function applySlice<Item extends { readonly filter: string }>(
   { broker, client, connection }: Link,
   items: readonly Item[],
   { check, apply, codeOf }: Steps<Item>,
@@ -54,11 +77,13 @@ async function applyEach<Item extends { readonly filter: string }>(
   for (const item of items) {
     if (!isTopicFilter(item.filter)) {
       if (client.version !== 5) throw new Violation(code.protocolError, 'The topic filter is not valid.');
+      reportRefusal(broker, client, { kind: 'subscribe', reason: 'invalid', topic: item.filter });
       refusals.push(code.invalidFilter);
       continue;
     }
     const verdict = check && (await ask(broker, () => check(item)));
     const refusal = verdict?.kind === 'refuse' ? verdict : undefined;
+    if (refusal) reportRefusal(broker, client, { kind: 'subscribe', reason: refusal.reason, topic: item.filter });
     if (refusal?.disconnect) connection.close('refused', refusalCodes[refusal.reason]);
     if (connection.closed) return undefined;
     refusals.push(refusal && refusalCodes[refusal.reason]);

@@ -27,7 +27,7 @@ export interface LinkOptions {
   readonly prefix: string;
   readonly limits: () => StoreLimits;
   readonly onParcel: (parcel: Parcel) => void;
-  readonly onDrops: (drops: Outcome['drops']) => void;
+  readonly onLosses: (losses: Pick<Outcome, 'drops' | 'fullQueue'>) => void;
   readonly onTick: (tick: Results['tick']) => void;
   readonly onEviction: (policy: string) => void;
   readonly onFailure: (error: Error) => void;
@@ -153,10 +153,10 @@ export class Link {
     this.#joined = true;
     this.#silentMs = 0;
     // The script wrote it.
-    const { results, drops } = JSON.parse(String(head)) as Outcome;
+    const { results, ...losses } = JSON.parse(String(head)) as Outcome;
     // Events go first: a connection that has lost its session must be closed before it can acknowledge anything.
     for (const parcel of parcels) this.#options.onParcel(decodeParcel(parcel));
-    this.#options.onDrops(drops);
+    this.#options.onLosses(losses);
     const done = this.#waiting.splice(0, Array.isArray(results) ? results.length : 0);
     for (const [at, { resolve, body }] of done.entries()) {
       this.#waitingBytes -= OPERATION_BYTES + (body?.length ?? 0);

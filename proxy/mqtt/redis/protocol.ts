@@ -14,7 +14,7 @@ import type {
 
 /** The result of each operation. Any of them is `false` if it was refused, or if its connection has lost the session. */
 export interface Results {
-  readonly open: { readonly present: boolean; readonly held?: readonly string[] };
+  readonly open: { readonly present: boolean; readonly held?: readonly string[] } | 'ofAnotherUser';
   readonly close: false;
   readonly publish: PublishResult;
   /** `sequence` is set if retained messages may match. */
@@ -41,6 +41,8 @@ export interface Outcome {
   /** Shorter than the batch if the script stopped early. */
   readonly results: readonly unknown[];
   readonly drops: Partial<Record<DropReason, number>>;
+  /** A session whose full queue has refused a message. */
+  readonly fullQueue?: string;
 }
 
 /** `body` is an index into the messages of the parcel. */
@@ -65,6 +67,8 @@ export type StoreEvent =
       readonly address?: string;
       readonly commonName?: string;
       readonly expirySeconds?: number;
+      /** Absent if a proxy of an earlier release has made the will due. */
+      readonly sequence?: number;
     };
 
 export interface Parcel {
@@ -86,8 +90,8 @@ export function encodeMessage({ topic, qos, retain, expiresAt, properties, paylo
 }
 
 /** What the script needs to route a message. It never looks into a body. */
-export function routingOf({ topic, qos, retain, expiresAt, payload }: Message): object {
-  return { topic: topic.toWellFormed(), qos, retain, expiresAt, empty: payload.length === 0 };
+export function routingOf({ topic, qos, retain, expiresAt, payload, due }: Message): object {
+  return { topic: topic.toWellFormed(), qos, retain, expiresAt, due, empty: payload.length === 0 };
 }
 
 export function decodeParcel(bytes: Buffer): Parcel {

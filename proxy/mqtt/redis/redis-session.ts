@@ -65,7 +65,7 @@ export class RedisSession implements Session {
     this.expirySeconds = attachment.expirySeconds;
   }
 
-  opened({ present, held }: Results['open']): void {
+  opened({ present, held }: Exclude<Results['open'], string>): void {
     this.present = present;
     if (held) this.#held = new Set(held.map(Number));
     if (this.#state === 'opening') this.#state = 'open';

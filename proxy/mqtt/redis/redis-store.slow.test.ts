@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { DEFAULT_STORE_LIMITS } from '../store/store.ts';
+import { DEFAULT_STORE_LIMITS, type Message } from '../store/store.ts';
 import { openRedisStore, type RedisStoreOptions } from './redis-store.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { allowAll, clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
@@ -136,6 +136,22 @@ suite(`two proxies${missing}`, () => {
     proxy({ onWill: (_will, owner) => void owners.push(owner) });
     await expect.poll(() => owners).toEqual([{ clientId: 'device', commonName: 'lamp' }]);
     expect(leaving.wills).toEqual([]);
+  });
+
+  it.each([
+    ['has', 'plug', 'online'],
+    ['has not', 'other', 'gone'],
+  ])('a late retained will, when its client %s returned and the topic has a newer state', async (_, writer, state) => {
+    const due: Message[] = [];
+    const slow = proxy({ onWill: (one) => void due.push(one) });
+    const retained = { ...will, message: { ...will.message, retain: true } };
+    (await StoreClient.open(slow, 'plug', { will: retained })).session.close({ publishWill: true });
+    await expect.poll(() => due).toHaveLength(1);
+    const client = await StoreClient.open(proxy(), writer);
+    await client.session.publish(message('state', 'online', { retain: true }));
+    for (const one of due) await slow.publish(one);
+    await client.subscribe('state');
+    await client.gets(state);
   });
 
   it('a proxy holds a bounded amount of QoS 0 messages for clients that do not read', async () => {

@@ -5,6 +5,7 @@
 import type {
   DropReason,
   Message,
+  OpenRefusal,
   OpenRequest,
   PublishResult,
   Receiver,
@@ -76,7 +77,7 @@ class RedisStore implements Store {
     this.#link = this.#connect();
   }
 
-  async open(request: OpenRequest, receiver: Receiver): Promise<Session | 'quotaExceeded'> {
+  async open(request: OpenRequest, receiver: Receiver): Promise<Session | OpenRefusal> {
     const { clientId, username, commonName, address, cleanStart, receiveMaximum, will } = request;
     const link = this.#link;
     if (link.congested) return 'quotaExceeded';
@@ -91,13 +92,13 @@ class RedisStore implements Store {
     try {
       result = await link.run(
         'open',
-        { ...wish, will: will && { ...will, message: undefined } },
+        { ...wish, sparesOthers: request.sparesOthers, will: will && { ...will, message: undefined } },
         will && encodeMessage(will.message),
       );
     } finally {
-      if (result === false) this.#sessions.delete(connection);
+      if (typeof result !== 'object') this.#sessions.delete(connection);
     }
-    if (result === false) return 'quotaExceeded';
+    if (typeof result !== 'object') return result || 'quotaExceeded';
     session.opened(result);
     return session;
   }
@@ -140,7 +141,7 @@ class RedisStore implements Store {
       prefix: `easegress:mqtt:{${object}}:`,
       limits: () => this.#limits,
       onParcel: (parcel) => this.#dispatch(parcel),
-      onDrops: (drops) => this.#count(drops),
+      onLosses: (losses) => this.#count(losses),
       onTick: (tick) => this.#ticked(tick),
       onEviction: (policy) =>
         log.warn(
@@ -171,18 +172,21 @@ class RedisStore implements Store {
   }
 
   #willIsDue(event: Extract<StoreEvent, { kind: 'will' }>, message: Message): void {
-    const { clientId, username, address, commonName, expirySeconds } = event;
+    const { clientId, username, address, commonName, expirySeconds, sequence } = event;
     const client = { clientId, username, address, commonName };
     if (this.#closed) {
       // The broker is gone, so another proxy has to publish it. A failure here has no remedy.
-      this.#link.run('returnWill', { will: { ...client, expirySeconds } }, encodeMessage(message)).catch(() => {});
+      const will = { ...client, expirySeconds, sequence };
+      this.#link.run('returnWill', { will }, encodeMessage(message)).catch(() => {});
       return;
     }
     const expiresAt = expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000;
-    this.#options.onWill({ ...message, expiresAt }, client);
+    const due = sequence === undefined ? undefined : { clientId, sequence };
+    this.#options.onWill({ ...message, expiresAt, due }, client);
   }
 
-  #count(drops: Outcome['drops']): void {
+  #count({ drops, fullQueue }: Pick<Outcome, 'drops' | 'fullQueue'>): void {
+    if (fullQueue !== undefined) this.#options.onFullQueue?.(fullQueue);
     // The keys are those of `drops`.
     for (const [reason, count] of Object.entries(drops)) this.#options.onDrop(reason as DropReason, count);
   }

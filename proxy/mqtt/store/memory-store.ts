@@ -8,6 +8,7 @@ import { Routing } from './routing.ts';
 import type {
   EndReason,
   Message,
+  OpenRefusal,
   OpenRequest,
   PublishResult,
   Receiver,
@@ -51,11 +52,11 @@ export class MemoryStore implements Store {
   readonly #host: SessionHost;
   #cancelSweep: (() => void) | undefined;
 
-  constructor({ limits, onWill, onDrop }: StoreOptions, clock: Clock = wallClock) {
+  constructor({ limits, onWill, onDrop, onFullQueue }: StoreOptions, clock: Clock = wallClock) {
     this.#onWill = onWill;
     this.#clock = clock;
     this.#account = new Account(limits);
-    this.#scope = { account: this.#account, now: clock.now, onDrop };
+    this.#scope = { account: this.#account, now: clock.now, onDrop, onFullQueue };
     this.#routing = new Routing(this.#scope, (state) => this.#discard(state, 'quotaExceeded'));
     this.#host = {
       account: this.#account,
@@ -70,17 +71,18 @@ export class MemoryStore implements Store {
     };
   }
 
-  open(request: OpenRequest, receiver: Receiver): MemorySession | 'quotaExceeded' {
+  open(request: OpenRequest, receiver: Receiver): MemorySession | OpenRefusal {
     const { clientId, username, commonName, address, will, receiveMaximum } = request;
     const client = { clientId, username, commonName, address };
     const old = this.#sessions.get(clientId);
+    const isOwner = old?.client.username === username && old?.client.commonName === commonName;
+    if (old && !isOwner && request.sparesOthers === true) return 'ofAnotherUser';
     const bytes = clientBytes(client) + willBytes(will);
     const growth = bytes - (old ? clientBytes(old.client) + willBytes(old.will) : 0);
     if (!old && this.#sessions.size >= this.#account.limits.maxSessions) return 'quotaExceeded';
     // A client that returns is how a backlog shrinks, so it may use the reserve.
     if (growth > 0 && !this.#account.admits(old ? 'live' : 'state', growth)) return 'quotaExceeded';
 
-    const isOwner = old?.client.username === username && old?.client.commonName === commonName;
     if (old && (request.cleanStart || !isOwner)) this.#discard(old, 'takenOver');
     else if (old?.connection) this.#disconnect(old, 'takenOver');
     const present = old !== undefined && !old.ended;

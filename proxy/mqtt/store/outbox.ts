@@ -30,6 +30,7 @@ export interface OutboxScope {
   readonly account: Account;
   readonly now: () => number;
   readonly onDrop: StoreOptions['onDrop'];
+  readonly onFullQueue: StoreOptions['onFullQueue'];
 }
 
 interface Replay {

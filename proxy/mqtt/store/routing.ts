@@ -108,7 +108,8 @@ export class Routing {
     const full = targets.filter(({ qos, session }) => qos > 0 && !session.outbox.fits(bytes, message.qos));
     if (full.length === 0) return undefined;
     if (account.limits.whenQueueFull === 'refuse') {
-      const blocked = full.some(({ session }) => session.expirySeconds > 0 || session.outbox.length === 0);
+      const blocked = full.find(({ session }) => session.expirySeconds > 0 || session.outbox.length === 0);
+      if (blocked) this.#scope.onFullQueue?.(blocked.session.client.clientId);
       if (blocked || !account.admits('live', bytes + ENTRY_BYTES)) return 'quotaExceeded';
       return full.map(({ session }) => session);
     }

@@ -29,6 +29,8 @@ export interface Message {
   /** In milliseconds since 1970. */
   readonly expiresAt?: number | undefined;
   readonly properties?: MessageProperties | undefined;
+  /** A shared store marks a will with its client, and with the position among all messages at which it became due. */
+  readonly due?: { readonly clientId: string; readonly sequence: number } | undefined;
 }
 
 export interface Subscription {
@@ -85,12 +87,16 @@ export interface OpenRequest {
   /** The client's address, for lists of sessions. */
   readonly address?: string | undefined;
   readonly cleanStart: boolean;
+  /** If the session has another `username` or `commonName`, it stays, and the answer is `ofAnotherUser`. */
+  readonly sparesOthers?: boolean | undefined;
   /** 0 ends the session with its connection. Infinity stands for a persistent session of MQTT 3.1.1. */
   readonly expirySeconds: number;
   /** The number of unacknowledged messages that the client accepts. */
   readonly receiveMaximum: number;
   readonly will?: Will | undefined;
 }
+
+export type OpenRefusal = 'quotaExceeded' | 'ofAnotherUser';
 
 /** `noSubscribers` is a success (0x10). After `quotaExceeded` (0x97) nobody has got the message. */
 export type PublishResult = 'accepted' | 'noSubscribers' | 'quotaExceeded';
@@ -161,7 +167,7 @@ export interface Store extends AsyncDisposable {
    * Ends another connection that has the client id, at whichever proxy. A session is only resumed with the same
    * `username` and `commonName`, because its subscriptions were granted to them.
    */
-  open(request: OpenRequest, receiver: Receiver): Answer<Session | 'quotaExceeded'>;
+  open(request: OpenRequest, receiver: Receiver): Answer<Session | OpenRefusal>;
   /** Publishes a message that has no session: a will, or one from the HTTP interface. */
   publish(message: Message): Answer<PublishResult>;
   list(query: SessionQuery): Answer<{ readonly total: number; readonly sessions: readonly SessionSummary[] }>;
@@ -187,6 +193,8 @@ export interface StoreOptions {
     client: Pick<OpenRequest, 'clientId' | 'username' | 'address'> & Pick<Will, 'commonName'>,
   ) => void;
   readonly onDrop: (reason: DropReason, count: number) => void;
+  /** A message was refused because the queue of this session is full. */
+  readonly onFullQueue?: ((clientId: string) => void) | undefined;
 }
 
 export interface StoreLimits {
@@ -215,7 +223,7 @@ const MIB = 1024 * 1024;
 export const DEFAULT_STORE_LIMITS: StoreLimits = {
   maxSessions: 100_000,
   maxSessionExpirySeconds: 7 * 24 * 3600,
-  maxSubscriptions: 1000,
+  maxSubscriptions: 10_000,
   maxQueuedMessages: 100_000,
   maxQueuedBytes: 32 * MIB,
   whenQueueFull: 'refuse',

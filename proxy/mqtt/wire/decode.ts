@@ -49,6 +49,14 @@ export function decodeVersion(packet: Inbox): Version {
   throw new Violation(code.unsupportedVersion, `Protocol level ${level} is not supported.`);
 }
 
+/** MQTT 3.1 sets DUP on any repeated packet, and does not reserve the other flags. This gives them their later values. */
+export function ignoreFlags(packet: Inbox): void {
+  const type = packet.header & 0xf0;
+  if (type === header.publish) return;
+  packet.header = [header.pubrel, header.subscribe, header.unsubscribe].find((each) => (each & 0xf0) === type) ?? type;
+  packet.bytes[packet.start] = packet.header;
+}
+
 export function decodeConnect(packet: Inbox, version: Version): Connect {
   const body = bodyOf(packet);
   body.text();

@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: mqttproxies.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.4.0
+    easegress.megaease.com/bundle-version: 0.5.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -195,6 +195,11 @@ spec:
                 anonymous:
                   type: boolean
                   description: Admits clients although neither a Connect pipeline nor a certificate vouches for them.
+                usernameClaim:
+                  type: string
+                  minLength: 1
+                  maxLength: 256
+                  description: If the password is a JSON Web Token, this claim of it replaces the user name.
                 brokerMode:
                   type: boolean
                   description: Delivers the messages of clients to subscribers. Otherwise only pipelines get them.
@@ -342,6 +347,12 @@ spec:
                         - refuse
                         - dropOldest
                       description: '`refuse` tells the publisher, so that no acknowledged message is lost. `dropOldest` makes room.'
+                    takeover:
+                      type: string
+                      enum:
+                        - anyUser
+                        - sameUser
+                      description: Who may connect with the client id of an existing session.
                   description: Limits of sessions.
                   x-kubernetes-preserve-unknown-fields: true
                 retained:

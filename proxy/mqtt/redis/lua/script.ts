@@ -9,6 +9,8 @@ import { state } from './state.ts';
 import { subscriptions } from './subscriptions.ts';
 
 const operations = /* lua */ `
+local fullQueue
+
 local function admits(message, targets)
   if message.retain and not canRetain(message) then return false end
   local evict, bytes = limits.whenQueueFull == 'dropOldest', 0
@@ -19,6 +21,7 @@ local function admits(message, targets)
       elseif evict or target.session.expirySeconds == 0 then
         target.overflows = true
       else
+        fullQueue = target.session.id
         return false
       end
     end
@@ -26,7 +29,18 @@ local function admits(message, targets)
   return bytes == 0 or (not outOfMemory and hasRoom(bytes + message.size, 1))
 end
 
+-- While one proxy has a will in its pipeline, the client can return at another and replace its retained state.
+local function isOutdatedWill(message)
+  local state = message.due and message.retain and retainedAt(message.topic)
+  local session = state and state.message > message.due.sequence and sessionOf(message.due.clientId)
+  return session and session.node
+end
+
 local function publish(message, publisher)
+  if isOutdatedWill(message) then
+    drop('expired')
+    return 'accepted'
+  end
   local held = publisher and message.packetId and 'held:' .. publisher.id
   if held and call('SISMEMBER', held, message.packetId) == 1 then return 'accepted' end
   message.size = #ARGV[message.body]
@@ -140,7 +154,7 @@ if not request.leaving then claimWills() end
 local mine = exchangeParcels()
 saveMessages()
 saveState()
-table.insert(mine, 1, cjson.encode({ results = results, drops = drops }))
+table.insert(mine, 1, cjson.encode({ results = results, drops = drops, fullQueue = fullQueue }))
 return mine
 `;
 

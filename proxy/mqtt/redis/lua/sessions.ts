@@ -19,6 +19,7 @@ local function fireWill(session)
   local will = takeWill(session)
   if not will then return end
   will.clientId, will.username, will.address = session.id, session.username, session.address
+  will.sequence = totals.sequence
   call('RPUSH', 'due-wills', cjson.encode(will))
 end
 
@@ -84,6 +85,10 @@ end
 
 local function open(wish)
   local id, previous = wish.clientId, sessionOf(wish.clientId)
+  local isOwner = previous and previous.username == wish.username and previous.commonName == wish.commonName
+  if wish.sparesOthers and previous and not isOwner and (previous.node or previous.expiresAt > now) then
+    return 'ofAnotherUser'
+  end
   if not previous and (not admitsNewcomer(0) or call('ZCARD', 'sessions') >= limits.maxSessions) then return false end
   local will = wish.will
   if will then
@@ -93,7 +98,6 @@ local function open(wish)
     if growth > 0 and not (previous and previous.count > 0) and not admitsNewcomer(growth) then return false end
   end
   if previous and previous.node then detach(previous, 'takenOver') end
-  local isOwner = previous and previous.username == wish.username and previous.commonName == wish.commonName
   if sessions[id] and (wish.cleanStart or not isOwner or previous.expiresAt <= now) then discard(previous) end
 
   local present = sessions[id] and true
