@@ -2,21 +2,21 @@
 // cause and a remedy, from which the reference page is generated. The proxy uses the catalogue too, because its rejections
 // end up in the same conditions as findings of the operator.
 
-import { mqttDiagnostics } from './mqtt-diagnostics.ts';
-import { poolDiagnostics } from './pool-diagnostics.ts';
-import { portDiagnostics } from './port-diagnostics.ts';
-import { backendDiagnostics } from './backend-diagnostics.ts';
-import { filterDiagnostics } from './filter-diagnostics.ts';
-import { functionDiagnostics } from './function-diagnostics.ts';
-import { gatewayDiagnostics } from './gateway-diagnostics.ts';
-import { knativeDiagnostics } from './knative-diagnostics.ts';
-import { meshDiagnostics } from './mesh-diagnostics.ts';
-import { nginxDiagnostics } from './nginx-diagnostics.ts';
-import { resilienceDiagnostics } from './resilience-diagnostics.ts';
-import { tenancyDiagnostics } from './tenancy-diagnostics.ts';
-import { valueDiagnostics } from './value-diagnostics.ts';
+import { mqttDiagnostics } from './diagnostics/mqtt.ts';
+import { poolDiagnostics } from './diagnostics/pool.ts';
+import { portDiagnostics } from './diagnostics/port.ts';
+import { backendDiagnostics } from './diagnostics/backend.ts';
+import { filterDiagnostics } from './diagnostics/filter.ts';
+import { functionDiagnostics } from './diagnostics/function.ts';
+import { gatewayDiagnostics } from './diagnostics/gateway.ts';
+import { knativeDiagnostics } from './diagnostics/knative.ts';
+import { meshDiagnostics } from './diagnostics/mesh.ts';
+import { nginxDiagnostics } from './diagnostics/nginx.ts';
+import { resilienceDiagnostics } from './diagnostics/resilience.ts';
+import { tenancyDiagnostics } from './diagnostics/tenancy.ts';
+import { valueDiagnostics } from './diagnostics/value.ts';
 import type { Origin } from './units.ts';
-import { tracingDiagnostics } from './tracing-diagnostics.ts';
+import { tracingDiagnostics } from './diagnostics/tracing.ts';
 
 export type Severity = 'error' | 'warning' | 'info';
 
