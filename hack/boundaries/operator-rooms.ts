@@ -14,8 +14,8 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     rooms: ['operator/nginx', 'proxy/primitives', 'proxy/contract', ...filterSchemas],
     packages: ['zod'],
   },
-  'operator/resources/cron-schedule.ts': { rooms: [], packages: ['croner'] },
-  'operator/resources/function-code.ts': { rooms: ['proxy/primitives'], packages: ['@babel/parser', 'lru-cache'] },
+  'operator/resources/function/cron-schedule.ts': { rooms: [], packages: ['croner'] },
+  'operator/resources/function/code.ts': { rooms: ['proxy/primitives'], packages: ['@babel/parser', 'lru-cache'] },
   'operator/kubernetes': { rooms: ['operator/resources', 'proxy/process', ...contract] },
   'operator/kubernetes/kubeconfig.ts': {
     rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts'],

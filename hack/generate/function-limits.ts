@@ -5,8 +5,8 @@ import { mostAsyncBytes } from '#proxy/filters/function/async-queue.ts';
 import { longestAsyncBody } from '#proxy/filters/function/async-run.ts';
 import { runnerSettingsSchema } from '#proxy/runner/settings.ts';
 import { mostReplicas } from '#operator/functions/manifests.ts';
-import { functionSpecSchema } from '#operator/resources/function-spec.ts';
-import { mostCode } from '#operator/resources/function-template.ts';
+import { functionSpecSchema } from '#operator/resources/function/spec.ts';
+import { mostCode } from '#operator/resources/function/template.ts';
 
 export function functionRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
   const { timeout, coldStart, async } = functionSpecSchema.parse({ runtime: 'inline' });

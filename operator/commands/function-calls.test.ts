@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { explain } from '#proxy/data-plane/explain.ts';
-import { functionLabel, readyLabel } from '#operator/resources/function-revision.ts';
+import { functionLabel, readyLabel } from '#operator/resources/function/revision.ts';
 import { manifest, object } from '#test/support/manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
 import { explainCommand } from './explain.ts';

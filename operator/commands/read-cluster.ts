@@ -11,7 +11,7 @@ import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { configMapReferences } from '#operator/resources/config-map-references.ts';
-import { functionLabel } from '#operator/resources/function-revision.ts';
+import { functionLabel } from '#operator/resources/function/revision.ts';
 import { gatewayReferences } from '#operator/resources/gateway/references.ts';
 import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';

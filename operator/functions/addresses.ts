@@ -1,7 +1,7 @@
 // Where clients reach a function, for its status, and where the operator does, for cron triggers. Pure.
 
-import { routeHosts, routePath } from '#operator/resources/function-route.ts';
-import type { FunctionSpec } from '#operator/resources/function-spec.ts';
+import { routeHosts, routePath } from '#operator/resources/function/route.ts';
+import type { FunctionSpec } from '#operator/resources/function/spec.ts';
 
 export interface Gateway {
   /** Name or address under which the operator reaches the proxies; `` if it does not know one. */

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { functionSpecSchema } from '#operator/resources/function-spec.ts';
+import { functionSpecSchema } from '#operator/resources/function/spec.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { callTargetOf, urlsOf, type Gateway, type Located } from './addresses.ts';

@@ -5,7 +5,7 @@ import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import { readSchedule, scheduleFault, type Schedule } from '#operator/resources/cron-schedule.ts';
+import { readSchedule, scheduleFault, type Schedule } from '#operator/resources/function/cron-schedule.ts';
 import type { Located } from './addresses.ts';
 
 export interface CronCall extends Located {

@@ -1,6 +1,6 @@
 // Revisions of functions from a folder. They are objects in the store, like those of a cluster, and end with the process.
 
-import { functionRevisionKind, readyLabel } from '#operator/resources/function-revision.ts';
+import { functionRevisionKind, readyLabel } from '#operator/resources/function/revision.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
 import type { Store } from '#operator/store/store.ts';

@@ -6,7 +6,7 @@
 //                  acks, workloads
 
 import { functionUnitName } from '#proxy/contract/function-unit.ts';
-import { functionKind } from '#operator/resources/function-spec.ts';
+import { functionKind } from '#operator/resources/function/spec.ts';
 import { conditionTypes, type Condition, type ConditionInput } from '#operator/status/conditions.ts';
 import type { Described, KindStatus } from '#operator/status/status.ts';
 import type { ObjectChange } from '#operator/store/store.ts';

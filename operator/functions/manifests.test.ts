@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { functionSpecSchema } from '#operator/resources/function-spec.ts';
-import { templateSchema } from '#operator/resources/function-template.ts';
+import { functionSpecSchema } from '#operator/resources/function/spec.ts';
+import { templateSchema } from '#operator/resources/function/template.ts';
 import { deploymentOf, knativeServiceOf, type Running, serviceOf } from './manifests.ts';
 
 const ofPod = { imagePullSecrets: [{ name: 'registry' }], volumes: [{ name: 'tmp', emptyDir: {} }] };

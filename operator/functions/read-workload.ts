@@ -2,8 +2,8 @@
 // few words why they are not ready.
 
 import type { ApiObject } from '#operator/kubernetes/watch-lines.ts';
-import { functionLabel } from '#operator/resources/function-revision.ts';
-import { functionKind } from '#operator/resources/function-spec.ts';
+import { functionLabel } from '#operator/resources/function/revision.ts';
+import { functionKind } from '#operator/resources/function/spec.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Problem } from './backend.ts';
 import { mostShares } from './revisions.ts';

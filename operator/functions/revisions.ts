@@ -3,9 +3,9 @@
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { sharesOf } from '#operator/compile/functions/revisions.ts';
-import { functionLabel, revisionName } from '#operator/resources/function-revision.ts';
-import type { FunctionSpec } from '#operator/resources/function-spec.ts';
-import type { FunctionTemplate } from '#operator/resources/function-template.ts';
+import { functionLabel, revisionName } from '#operator/resources/function/revision.ts';
+import type { FunctionSpec } from '#operator/resources/function/spec.ts';
+import type { FunctionTemplate } from '#operator/resources/function/template.ts';
 import type { KnownFunction, Revision } from './table.ts';
 
 export interface NewRevision {

@@ -5,7 +5,7 @@
 //   Ready           all of the above; Unknown during a rollout, in which the previous revision serves
 //   Active          it has instances; this does not affect Ready
 
-import type { FunctionSpec } from '#operator/resources/function-spec.ts';
+import type { FunctionSpec } from '#operator/resources/function/spec.ts';
 import {
   conditionReasons,
   conditionsOf,

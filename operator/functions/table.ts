@@ -5,13 +5,13 @@ import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { allowedFunction, functionsOfFiles } from '#operator/compile/functions/options.ts';
 import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
 import { configMapKind } from '#operator/resources/config-map.ts';
-import { podFaults } from '#operator/resources/function-pod-policy.ts';
-import { functionLabel, functionRevisionKind, readyLabel } from '#operator/resources/function-revision.ts';
-import { functionKind, type FunctionSpec } from '#operator/resources/function-spec.ts';
-import type { FunctionTemplate } from '#operator/resources/function-template.ts';
+import { podFaults } from '#operator/resources/function/pod-policy.ts';
+import { functionLabel, functionRevisionKind, readyLabel } from '#operator/resources/function/revision.ts';
+import { functionKind, type FunctionSpec } from '#operator/resources/function/spec.ts';
+import type { FunctionTemplate } from '#operator/resources/function/template.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
-import { templateOf } from '#operator/resources/read-function.ts';
+import { templateOf } from '#operator/resources/function/read-function.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 
 export interface Revision {

@@ -7,7 +7,7 @@ import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ListWatch, type Change } from '#operator/kubernetes/list-watch.ts';
 import type { Trouble } from '#operator/kubernetes/trouble.ts';
 import { isBefore } from '#operator/kubernetes/versions.ts';
-import { functionLabel } from '#operator/resources/function-revision.ts';
+import { functionLabel } from '#operator/resources/function/revision.ts';
 import type { Problem } from './backend.ts';
 import { readWorkload, workloadKinds, workloadsPath, type Workload, type WorkloadKind } from './read-workload.ts';
 import { functionKey } from './table.ts';

@@ -4,7 +4,7 @@
 // `traffic` can return to it at once. Those that get no requests are scaled to zero.
 
 import { durationMs } from '#proxy/primitives/duration.ts';
-import type { FunctionSpec } from '#operator/resources/function-spec.ts';
+import type { FunctionSpec } from '#operator/resources/function/spec.ts';
 import type { ScalePolicy } from './autoscaler.ts';
 import type { Instances } from './backend.ts';
 import {

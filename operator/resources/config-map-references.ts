@@ -4,7 +4,7 @@
 import { parseObjectName } from '#operator/nginx/keys.ts';
 import { configMapOptions, type NginxOptions } from '#operator/nginx/options.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
-import { functionReferences } from './function-references.ts';
+import { functionReferences } from './function/references.ts';
 import { hasNginxClass } from './nginx-class.ts';
 import type { RawObject } from './object.ts';
 

@@ -3,8 +3,8 @@
 import { configMapKind } from './config-map.ts';
 import { endpointSliceKind } from './endpoint-slice.ts';
 import { filterKind } from './filter.ts';
-import { functionRevisionKind } from './function-revision.ts';
-import { functionKind } from './function-spec.ts';
+import { functionRevisionKind } from './function/revision.ts';
+import { functionKind } from './function/spec.ts';
 import { backendTlsPolicyKind } from './gateway/backend-tls-policy.ts';
 import { gatewayClassKind } from './gateway/gateway-class.ts';
 import { gatewayKind } from './gateway/gateway.ts';

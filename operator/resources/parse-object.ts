@@ -10,7 +10,7 @@ import { resourceKindsByName } from './index.ts';
 import type { ResourceKind } from './kind.ts';
 import type { RawObject } from './object.ts';
 import { readFields } from './read-fields.ts';
-import { readFunction } from './read-function.ts';
+import { readFunction } from './function/read-function.ts';
 import { readIngress } from './read-ingress.ts';
 import { readHttpServer } from './read-http-server.ts';
 import { readMqttProxy } from './read-mqtt-proxy.ts';

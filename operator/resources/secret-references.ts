@@ -5,7 +5,7 @@ import { isElsewhere, type SourcedText, sourcesIn, type SourceUse } from '#proxy
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
 import { isOfClass } from './class-name.ts';
-import { functionReferences } from './function-references.ts';
+import { functionReferences } from './function/references.ts';
 import { knativeClassOf } from './knative-ingress.ts';
 import { mqttProxySchema } from './mqtt-proxy.ts';
 import type { RawObject } from './object.ts';

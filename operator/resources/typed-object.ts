@@ -4,8 +4,8 @@
 import type { ConfigMapSpec } from './config-map.ts';
 import type { EndpointSliceSpec } from './endpoint-slice.ts';
 import type { FilterSpec } from './filter.ts';
-import type { FunctionRevisionSpec } from './function-revision.ts';
-import type { FunctionSpec } from './function-spec.ts';
+import type { FunctionRevisionSpec } from './function/revision.ts';
+import type { FunctionSpec } from './function/spec.ts';
 import type { BackendTlsPolicySpec } from './gateway/backend-tls-policy.ts';
 import type { GatewayClassSpec } from './gateway/gateway-class.ts';
 import type { GatewaySpec } from './gateway/gateway.ts';

@@ -13,7 +13,7 @@ import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { Scaling } from '#operator/functions/scaling.ts';
 import { FleetSharing } from '#operator/peers/fleet-sharing.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
-import { functionLabel, readyLabel, revisionName } from '#operator/resources/function-revision.ts';
+import { functionLabel, readyLabel, revisionName } from '#operator/resources/function/revision.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { localSource } from '#operator/startup/local-source.ts';
 import { startProxy, type Proxy } from '#proxy/main.ts';

@@ -1,7 +1,7 @@
 // The environment of an inline function, with the values of Secrets and ConfigMaps as they are now. The order is that of a
 // Pod: `envFrom`, then `env`, and the later one wins.
 
-import type { FunctionTemplate } from '#operator/resources/function-template.ts';
+import type { FunctionTemplate } from '#operator/resources/function/template.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Reader } from '../graph.ts';
 import { find } from '../inputs.ts';

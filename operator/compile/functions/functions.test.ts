@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type UnitContent, type UnitKind, unitKinds, unitReferences } from '#proxy/contract/units.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
-import { functionLabel, readyLabel, revisionName } from '#operator/resources/function-revision.ts';
+import { functionLabel, readyLabel, revisionName } from '#operator/resources/function/revision.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
 import { rawObject } from '#test/support/objects.ts';

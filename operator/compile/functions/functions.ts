@@ -9,7 +9,7 @@ import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent } from '#proxy/contract/units.ts';
 import { tagHeader } from '#proxy/filters/schemas.ts';
 import { escapePath } from '#proxy/primitives/request-path.ts';
-import { routeHosts, routePath } from '#operator/resources/function-route.ts';
+import { routeHosts, routePath } from '#operator/resources/function/route.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type Output, sameOutput, type Source } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';

@@ -1,6 +1,6 @@
 // The route of a function as a member of the host tables.
 
-import { routeHosts, routePath } from '#operator/resources/function-route.ts';
+import { routeHosts, routePath } from '#operator/resources/function/route.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type IngressPlace, placeKey } from '../ingress/claims.ts';
 import type { RouteMember } from '../ingress/member-claims.ts';

@@ -1,8 +1,8 @@
 // Which functions this gateway runs. One that it does not run gets no route, so it cannot take a host from others.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { podFaults } from '#operator/resources/function-pod-policy.ts';
-import type { FunctionRuntime } from '#operator/resources/function-template.ts';
+import { podFaults } from '#operator/resources/function/pod-policy.ts';
+import type { FunctionRuntime } from '#operator/resources/function/template.ts';
 import type { ParseResult } from '#operator/resources/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '../graph.ts';

@@ -1,8 +1,8 @@
 // The revisions of a function, and how its `traffic` divides requests among them.
 
-import { functionLabel, readyLabel, revisionName } from '#operator/resources/function-revision.ts';
-import type { FunctionSpec } from '#operator/resources/function-spec.ts';
-import type { FunctionRuntime } from '#operator/resources/function-template.ts';
+import { functionLabel, readyLabel, revisionName } from '#operator/resources/function/revision.ts';
+import type { FunctionSpec } from '#operator/resources/function/spec.ts';
+import type { FunctionRuntime } from '#operator/resources/function/template.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind, Reader } from '../graph.ts';
 import type { Group } from '../group.ts';

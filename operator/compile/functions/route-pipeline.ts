@@ -3,7 +3,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { PipelineContent } from '#proxy/contract/units.ts';
 import { functionSchema, requestAdaptorSchema } from '#proxy/filters/schemas.ts';
-import type { FunctionRoute } from '#operator/resources/function-spec.ts';
+import type { FunctionRoute } from '#operator/resources/function/spec.ts';
 import type { FilterEntry } from '#operator/resources/pipeline.ts';
 import { emit, type Output, type Source } from '../emit.ts';
 import type { Reader } from '../graph.ts';

@@ -3,8 +3,8 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { type FunctionContent, functionUnitName } from '#proxy/contract/function-unit.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
-import { codeFault } from '#operator/resources/function-code.ts';
-import { type FunctionTemplate, mostCode } from '#operator/resources/function-template.ts';
+import { codeFault } from '#operator/resources/function/code.ts';
+import { type FunctionTemplate, mostCode } from '#operator/resources/function/template.ts';
 import { parseQuantity } from '#operator/resources/quantity.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest, emit, type Output, type Source } from '../emit.ts';

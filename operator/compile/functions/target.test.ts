@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { functionLabel } from '#operator/resources/function-revision.ts';
+import { functionLabel } from '#operator/resources/function/revision.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { createCompiler } from '../compile.ts';
 

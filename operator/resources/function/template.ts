@@ -1,9 +1,9 @@
 // The fields of a FunctionSpec that make an instance: its code or image, and what it runs with. A change of one of them is a
-// new revision (function-revision.ts). Fields that a Pod also has keep their names and meaning.
+// new revision (revision.ts). Fields that a Pod also has keep their names and meaning.
 
 import { z } from 'zod';
 import { flag, integer, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
-import { parseQuantity } from './quantity.ts';
+import { parseQuantity } from '../quantity.ts';
 
 export const functionRuntimes = ['inline', 'container', 'knative'] as const;
 export type FunctionRuntime = (typeof functionRuntimes)[number];

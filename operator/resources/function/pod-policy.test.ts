@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { podFaults } from './function-pod-policy.ts';
+import { podFaults } from './pod-policy.ts';
 import { readFunction, templateOf } from './read-function.ts';
 
 function read(fields: object) {

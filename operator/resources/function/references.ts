@@ -1,7 +1,7 @@
 // Finds the Secrets and ConfigMaps that a function or one of its revisions needs the operator to read. The values for a
 // container are not among them, because the kubelet reads those.
 
-import type { RawObject } from './object.ts';
+import type { RawObject } from '../object.ts';
 
 /** Names in the namespace of the object. The object is not validated yet. */
 export function functionReferences({ kind, spec }: RawObject, wanted: 'Secret' | 'ConfigMap'): string[] {

@@ -1,7 +1,7 @@
 // Where a function is reached: its hosts and its path, with defaults applied. compile routes by them, and status shows them.
 
 import { hostName } from '#proxy/primitives/host-name.ts';
-import type { FunctionSpec } from './function-spec.ts';
+import type { FunctionSpec } from './spec.ts';
 
 interface Routed {
   readonly namespace: string;

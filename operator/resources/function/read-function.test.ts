@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { rawObject } from '#test/support/objects.ts';
-import { codeFault } from './function-code.ts';
-import { functionReferences } from './function-references.ts';
-import { formatPath } from './finding.ts';
-import { parseQuantity } from './quantity.ts';
+import { codeFault } from './code.ts';
+import { functionReferences } from './references.ts';
+import { formatPath } from '../finding.ts';
+import { parseQuantity } from '../quantity.ts';
 import { readFunction, templateOf } from './read-function.ts';
 
 const inline = { runtime: 'inline', source: { inline: 'export default () => new Response()' } };

@@ -1,7 +1,7 @@
 // Functions of Easegress's FaaSController. Their fields have other names and forms in a FunctionSpec, so messages say what to
 // write instead.
 
-import type { Finding } from './finding.ts';
+import type { Finding } from '../finding.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
 

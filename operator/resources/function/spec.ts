@@ -1,4 +1,4 @@
-// FunctionSpec: code or an image behind a URL. The fields of function-template.ts make a revision; those in this file apply to
+// FunctionSpec: code or an image behind a URL. The fields of template.ts make a revision; those in this file apply to
 // all revisions at once. read-function.ts checks how they fit together.
 
 import { z } from 'zod';
@@ -6,10 +6,10 @@ import { asyncSchema, coldStartSchema, functionRetrySchema, requestChangesSchema
 import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, text } from '#proxy/primitives/fields.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
-import { defaultClassName } from './class-name.ts';
-import { templateFields } from './function-template.ts';
-import type { ResourceKind } from './kind.ts';
-import { celRules } from './rule.ts';
+import { defaultClassName } from '../class-name.ts';
+import { templateFields } from './template.ts';
+import type { ResourceKind } from '../kind.ts';
+import { celRules } from '../rule.ts';
 
 const pathField = (description: string) =>
   text(description, 1024).refine((path) => /^\/[^\s?#]*$/.test(path), {

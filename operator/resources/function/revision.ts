@@ -2,8 +2,8 @@
 // revision as a ControllerRevision named `<function>-00001`. With a folder of manifests they are kept in memory.
 
 import { z } from 'zod';
-import { templateSchema } from './function-template.ts';
-import type { ResourceKind } from './kind.ts';
+import { templateSchema } from './template.ts';
+import type { ResourceKind } from '../kind.ts';
 
 /** Label with the name of the FunctionSpec. */
 export const functionLabel = 'easegress.megaease.com/function';
