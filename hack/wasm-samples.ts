@@ -3,7 +3,7 @@
 
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { bindingsText } from '#operator/commands/new-wasm-bindings.ts';
+import { bindingsText } from '#operator/commands/new/wasm-bindings.ts';
 
 interface Compiler {
   main(

@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
-import type { Explain } from './commands/explain-request.ts';
+import type { Explain } from '#operator/commands/explain/request.ts';
 import type { Terminal } from './commands/terminal.ts';
 
 const usage = `easegress: a service gateway
@@ -60,7 +60,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   migrate: async (argv) => (await import('./commands/migrate/migrate.ts')).migrateCommand(argv, terminal),
   convert: async (argv) => (await import('./commands/convert/convert.ts')).convertCommand(argv, terminal),
   compare: async (argv) => (await import('./commands/compare/compare.ts')).compareCommand(argv, terminal),
-  new: async (argv) => (await import('./commands/new.ts')).newCommand(argv, terminal),
+  new: async (argv) => (await import('#operator/commands/new/new.ts')).newCommand(argv, terminal),
   wasm: async (argv) => (await import('./commands/wasm-data.ts')).wasmCommand(argv, terminal),
   version: showVersion,
   help: showHelp,
@@ -182,7 +182,7 @@ async function showTop(argv: readonly string[]): Promise<number> {
 
 /** The objects are compiled by one half and the question is answered by the other. */
 async function explainRequest(argv: readonly string[]): Promise<number> {
-  const { explainCommand } = await import('./commands/explain.ts');
+  const { explainCommand } = await import('#operator/commands/explain/explain.ts');
   return explainCommand(argv, terminal, await loadRouter());
 }
 

@@ -12,7 +12,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
 import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
-import type { LoadRouter } from './commands/explain-request.ts';
+import type { LoadRouter } from '#operator/commands/explain/request.ts';
 import { openCluster } from './kubernetes/open-cluster.ts';
 import type { PushServer } from './publish/server.ts';
 import { registerAnnouncementMetrics } from './registries/announce/metrics.ts';

@@ -235,7 +235,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     packages: ['zod'],
   },
   // The filter that it writes imports the package.
-  'operator/commands/new-filter.ts': { rooms: [], packages: ['easegress'] },
+  'operator/commands/new/filter.ts': { rooms: ['operator/commands/new/project.ts'], packages: ['easegress'] },
   // The API server verifies the identity of proxies and replicas.
   'operator/publish/identity': {
     rooms: ['operator/publish', 'operator/kubernetes', 'proxy/process', ...contract],

@@ -7,7 +7,7 @@ import { manifest, mock, proxying, route, server } from '#test/support/manifests
 import { hostRule, ingress, service, tlsSecret } from '#test/support/ingress-manifests.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { compileCommand } from './compile.ts';
-import { explainCommand } from './explain.ts';
+import { explainCommand } from './explain/explain.ts';
 import { commandHelp } from './help.ts';
 import { statusCommand } from './status.ts';
 import type { Terminal } from './terminal.ts';

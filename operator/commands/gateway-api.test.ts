@@ -10,9 +10,9 @@ import {
 import type { RawObject } from '#operator/resources/object.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
-import { askListeners } from './explain-request.ts';
-import { explainCommand } from './explain.ts';
-import { publicPortsOf } from './public-ports.ts';
+import { askListeners } from './explain/request.ts';
+import { explainCommand } from './explain/explain.ts';
+import { publicPortsOf } from './explain/public-ports.ts';
 import { gatewayApiRow } from './gateway-api-rows.ts';
 import { statusCommand } from './status.ts';
 import { validate } from './validate.ts';

@@ -6,7 +6,7 @@ import { commandFields } from './arguments.ts';
 import { compareFields } from './compare/compare.ts';
 import { consoleSettings } from './console.ts';
 import { convertFields } from './convert/convert.ts';
-import { explainFields } from './explain.ts';
+import { explainFields } from './explain/explain.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { objectSettings } from './objects/client.ts';
 import { purgeSettings } from './purge.ts';

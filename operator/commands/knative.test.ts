@@ -3,7 +3,7 @@ import { explain } from '#proxy/data-plane/explain.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { knativeIngress, privateRule, publicRule, split } from '#test/support/knative-manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
-import { explainCommand } from './explain.ts';
+import { explainCommand } from './explain/explain.ts';
 import { statusCommand } from './status.ts';
 import { validate } from './validate.ts';
 

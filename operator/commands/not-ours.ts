@@ -63,7 +63,7 @@ export function whyNotOurs(objects: readonly RawObject[], options: CompilerOptio
   };
 }
 
-/** Of several the newest, then the first by name (ingress-class.ts of compile). */
+/** Of several the newest, then the first by name (compile/ingress/class.ts). */
 function defaultOf(classes: readonly RawObject[]): RawObject | null {
   const marked = classes.filter(({ annotations }) => annotations[defaultClassAnnotation] === 'true');
   return marked.toSorted((a, b) => (a.createdAt < b.createdAt ? 1 : a.createdAt > b.createdAt ? -1 : 0))[0] ?? null;

@@ -4,7 +4,7 @@ import { explain } from '#proxy/data-plane/explain.ts';
 import { manifest } from '#test/support/manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
 import { runCommand } from '#test/support/run-command.ts';
-import { explainCommand } from './explain.ts';
+import { explainCommand } from './explain/explain.ts';
 import { migrateCommand } from './migrate/migrate.ts';
 import { validate } from './validate.ts';
 

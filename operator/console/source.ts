@@ -1,6 +1,6 @@
 // What the views of the console read.
 
-import type { LoadRouter } from '#operator/commands/explain-request.ts';
+import type { LoadRouter } from '#operator/commands/explain/request.ts';
 import type { Control } from '#operator/startup/control.ts';
 
 export interface ConsoleSource {

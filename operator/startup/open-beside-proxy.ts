@@ -5,7 +5,7 @@ import type { Admin } from '#proxy/process/admin.ts';
 import type { Log, LogLevel } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
-import type { LoadRouter } from '#operator/commands/explain-request.ts';
+import type { LoadRouter } from '#operator/commands/explain/request.ts';
 import type { IngressOptions } from '#operator/compile/ingress/options.ts';
 import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
 import { soleLeadership } from '#operator/kubernetes/leadership.ts';

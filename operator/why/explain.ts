@@ -14,9 +14,9 @@ import {
   type ListenerAnswer,
   type LoadRouter,
   type Request,
-} from '#operator/commands/explain-request.ts';
-import { claimingKinds, claimsByObject } from '#operator/commands/host-claims.ts';
-import { publicPortsOf } from '#operator/commands/public-ports.ts';
+} from '#operator/commands/explain/request.ts';
+import { claimingKinds, claimsByObject } from '#operator/commands/explain/host-claims.ts';
+import { publicPortsOf } from '#operator/commands/explain/public-ports.ts';
 import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';

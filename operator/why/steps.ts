@@ -2,8 +2,8 @@
 // console can hide each one from viewers without rights.
 
 import type { ExplainedPipeline, ExplainedUpstream } from '#proxy/contract/explanation.ts';
-import { isServed, waitsFor, type ListenerAnswer } from '#operator/commands/explain-request.ts';
-import { callText } from '#operator/commands/function-calls.ts';
+import { isServed, waitsFor, type ListenerAnswer } from '#operator/commands/explain/request.ts';
+import { callText } from '#operator/commands/explain/function-calls.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { originsOf } from './origins.ts';
 import type { WhyStep } from './types.ts';

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { newCommand } from '#operator/commands/new.ts';
+import { newCommand } from '#operator/commands/new/new.ts';
 import { startEchoSocket } from '#test/support/echo-socket.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';

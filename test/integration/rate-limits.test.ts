@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { explainCommand } from '#operator/commands/explain.ts';
+import { explainCommand } from '#operator/commands/explain/explain.ts';
 import { statusCommand } from '#operator/commands/status.ts';
 import type { Terminal } from '#operator/commands/terminal.ts';
 import { explain } from '#proxy/data-plane/explain.ts';

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { bindingsFile, buildModule, samplesFolder, sampleSources } from '#hack/wasm-samples.ts';
-import { newCommand } from '#operator/commands/new.ts';
-import { bindingsText } from '#operator/commands/new-wasm-bindings.ts';
-import { assemblyScriptVersion } from '#operator/commands/new-wasm.ts';
+import { newCommand } from '#operator/commands/new/new.ts';
+import { bindingsText } from '#operator/commands/new/wasm-bindings.ts';
+import { assemblyScriptVersion } from '#operator/commands/new/wasm.ts';
 
 const root = path.join(import.meta.dirname, '..', '..');
 

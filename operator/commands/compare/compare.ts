@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { ClusterError } from '#operator/kubernetes/cluster.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../arguments.ts';
-import { readHeader } from '../explain.ts';
+import { readHeader } from '../explain/explain.ts';
 import { readNginxInput } from '../migrate/nginx-input.ts';
 import { lines, printed, tellUnread } from '../print.ts';
 import type { Input } from '../read-input.ts';

@@ -1,43 +1,17 @@
-// The files of `easegress new filter NAME`: a filter of one's own that works, a manifest that uses it, and a test that sends
-// it a request through a real gateway.
+// What the projects of `easegress new` have in common: a manifest that serves the filter, and a test that sends it a
+// request through a real gateway. In all texts, `NAME` stands for the name of the project.
 
-export function filterFiles(name: string): Readonly<Record<string, string>> {
-  const packageJson = {
-    name,
-    private: true,
-    type: 'module',
-    scripts: { start: `easegress run -f ${name}.yaml`, test: 'node --test' },
-  };
-  const compilerOptions = {
-    module: 'nodenext',
-    target: 'es2024',
-    strict: true,
-    noEmit: true,
-    erasableSyntaxOnly: true,
-  };
+/** `fields` are the filter's lines in the manifest, after its name. */
+export function manifestAndTest(name: string, fields: string): Readonly<Record<string, string>> {
   return {
-    [`${name}.ts`]: moduleText,
-    [`${name}.yaml`]: manifestText.replaceAll('NAME', name),
+    [`${name}.yaml`]: (manifestText + fields).replaceAll('NAME', name),
     [`${name}.test.js`]: testText.replaceAll('NAME', name),
-    'package.json': `${JSON.stringify(packageJson, null, 2)}\n`,
-    'tsconfig.json': `${JSON.stringify({ compilerOptions, include: ['*.ts'] }, null, 2)}\n`,
   };
 }
 
-const moduleText = `// While \`npm start\` runs, a saved change is used for the next request.
-
-import { defineFilter } from 'easegress/filter';
-
-export default defineFilter({
-  spec: { greeting: { type: 'string', default: 'Hello' } },
-  create: ({ greeting }) => ({
-    handle(ctx) {
-      const name = ctx.request.headers.get('X-Name') ?? 'world';
-      return ctx.respond({ body: \`\${greeting} \${name}\` });
-    },
-  }),
-});
-`;
+export function jsonText(value: object): string {
+  return `${JSON.stringify(value, null, 2)}\n`;
+}
 
 const manifestText = `apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
@@ -57,14 +31,9 @@ metadata:
 spec:
   filters:
     - name: NAME
-      kind: Custom
-      module: NAME.ts
-      spec:
-        greeting: Good morning
 `;
 
-/** `NAME` stands for the name of the manifest. */
-export const testText = `// Sends requests to a gateway with the filter.
+const testText = `// Sends requests to a gateway with the filter.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

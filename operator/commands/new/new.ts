@@ -2,9 +2,9 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { filterFiles } from './new-filter.ts';
-import { wasmFiles } from './new-wasm.ts';
-import type { Terminal } from './terminal.ts';
+import { filterFiles } from './filter.ts';
+import { wasmFiles } from './wasm.ts';
+import type { Terminal } from '../terminal.ts';
 
 const projects = new Map([
   ['filter', { filesOf: filterFiles, steps: ['npm test', 'npm start'] }],

@@ -8,8 +8,8 @@ import { unitsOnPath, type ExplainedUpstream, type Explanation } from '#proxy/co
 import type { StatesPage } from '#proxy/contract/live-state.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { commandFields, readArguments, settingField } from './arguments.ts';
-import { askSidecars } from './explain-call.ts';
+import { commandFields, readArguments, settingField } from '../arguments.ts';
+import { askSidecars } from './mesh-call.ts';
 import {
   askListeners,
   concernedObjects,
@@ -21,17 +21,17 @@ import {
   waitsFor,
   type Explain,
   type ListenerAnswer,
-} from './explain-request.ts';
+} from './request.ts';
 import { callText } from './function-calls.ts';
 import { claimsOf, hostsOfListener } from './host-claims.ts';
-import { judge } from './judge.ts';
-import type { PlacedFinding } from './placed-finding.ts';
-import { findingLines, lines, printed, tellUnread } from './print.ts';
+import { judge } from '../judge.ts';
+import type { PlacedFinding } from '../placed-finding.ts';
+import { findingLines, lines, printed, tellUnread } from '../print.ts';
 import { publicPortsOf } from './public-ports.ts';
-import { debugAddresses, readStates } from './read-debug.ts';
-import { readInput } from './read-input.ts';
-import { stateLines } from './state-lines.ts';
-import type { Terminal } from './terminal.ts';
+import { debugAddresses, readStates } from '../read-debug.ts';
+import { readInput } from '../read-input.ts';
+import { stateLines } from '../state-lines.ts';
+import type { Terminal } from '../terminal.ts';
 
 export const explainFields = {
   ...commandFields,

@@ -4,10 +4,10 @@ import type { AnyUnit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
 import { hostText } from '#proxy/contract/host-text.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import type { Judgement } from './judge.ts';
-import { whyNotOurs } from './not-ours.ts';
-import { findingLines } from './print.ts';
-import type { Input } from './read-input.ts';
+import type { Judgement } from '../judge.ts';
+import { whyNotOurs } from '../not-ours.ts';
+import { findingLines } from '../print.ts';
+import type { Input } from '../read-input.ts';
 
 /** The maximum number of lines shown. */
 const most = 20;

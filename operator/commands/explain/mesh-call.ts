@@ -7,7 +7,7 @@ import { SettingsError } from '#proxy/process/flags.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { readServiceMesh } from '#operator/resources/read-service-mesh.ts';
 import { accountsOf, type MeshService, referredService } from '#operator/resources/service-mesh.ts';
-import { type Explain, hostOf, type ListenerAnswer, type Request } from './explain-request.ts';
+import { type Explain, hostOf, type ListenerAnswer, type Request } from './request.ts';
 
 type Units = ReadonlyMap<string, AnyUnit>;
 

@@ -1,8 +1,7 @@
-// The files of `easegress new wasm NAME`: an AssemblyScript project with a filter that works, a manifest that uses it, and a test
-// that sends it a request through a real gateway.
+// The files of `easegress new wasm NAME`: a WebAssembly filter in AssemblyScript.
 
-import { testText } from './new-filter.ts';
-import { bindingsText } from './new-wasm-bindings.ts';
+import { jsonText, manifestAndTest } from './project.ts';
+import { bindingsText } from './wasm-bindings.ts';
 
 /** The version that the tests build this project with. */
 export const assemblyScriptVersion = '0.28.20';
@@ -23,10 +22,9 @@ export function wasmFiles(name: string): Readonly<Record<string, string>> {
   return {
     'assembly/index.ts': moduleText,
     'assembly/easegress.ts': bindingsText,
-    'assembly/tsconfig.json': `${JSON.stringify(tsconfig, null, 2)}\n`,
-    [`${name}.yaml`]: manifestText.replaceAll('NAME', name),
-    [`${name}.test.js`]: testText.replaceAll('NAME', name),
-    'package.json': `${JSON.stringify(packageJson, null, 2)}\n`,
+    'assembly/tsconfig.json': jsonText(tsconfig),
+    ...manifestAndTest(name, filterFields),
+    'package.json': jsonText(packageJson),
     '.gitignore': 'node_modules/\n*.wasm\n',
   };
 }
@@ -47,24 +45,7 @@ export function wasm_run(): i32 {
 }
 `;
 
-const manifestText = `apiVersion: easegress.megaease.com/v1alpha1
-kind: HTTPServer
-metadata:
-  name: NAME
-spec:
-  port: 8080
-  rules:
-    - paths:
-        - pathPrefix: /
-          backend: NAME
----
-apiVersion: easegress.megaease.com/v1alpha1
-kind: Pipeline
-metadata:
-  name: NAME
-spec:
-  filters:
-    - name: NAME
+const filterFields = `\
       kind: WasmHost
       # In a cluster, run \`kubectl create configmap NAME --from-file=NAME.wasm\` and write
       #   code: { valueFrom: { configMapKeyRef: { name: NAME, key: NAME.wasm } } }

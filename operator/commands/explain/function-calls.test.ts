@@ -4,8 +4,8 @@ import { functionLabel, readyLabel } from '#operator/resources/function/revision
 import { manifest, object } from '#test/support/manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
 import { explainCommand } from './explain.ts';
-import { statusCommand } from './status.ts';
-import { validate } from './validate.ts';
+import { statusCommand } from '../status.ts';
+import { validate } from '../validate.ts';
 
 const inline = { runtime: 'inline', source: { inline: "export default () => new Response('hi')" } };
 const hello = (spec: object = {}) => object('FunctionSpec', 'hello', { ...inline, ...spec });
