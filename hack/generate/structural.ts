@@ -157,7 +157,9 @@ function filterFields(path: string): Record<string, Structural> {
   const active = [...filterSchemas.values()].filter((schema) => schema.status !== 'planned');
   const protecting = active.flatMap(({ spec }) => [...walkFields(spec)]).filter(({ meta }) => meta.protects);
   const names = new Set(protecting.map((field) => field.path.slice(field.path.lastIndexOf('.') + 1)));
+  // `memoryCache` of the Cache filter is stored as an unknown field, because the CRD has no room for it.
   const merged = active
+    .filter(({ spec }) => !('memoryCache' in spec.shape))
     .map((schema) => {
       const { required: _required, ...all } = structuralSchema(schema.spec, `${path}<${schema.kind}>`);
       return shallow(withoutRules(all), schema.forPackets === true ? 1 : filterLevels, names);

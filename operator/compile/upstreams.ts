@@ -4,12 +4,11 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { FilterSchema, PoolUse } from '#proxy/contract/filter-schema.ts';
-import { asHttp, type Pool } from '#proxy/filters/schemas.ts';
+import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/resilience.ts';
 import { balancingOf, type Warn } from './balancing.ts';
-import { checkCache } from './cache-findings.ts';
 import { emit, type Source } from './emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from './graph.ts';
@@ -181,7 +180,7 @@ function upstreamOf(
   const warn: Warn = (path, message) => {
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, message));
   };
-  checkCache(pool, warn);
+  if (pool.memoryCache !== undefined) for (const warning of cacheWarnings(pool.memoryCache)) warn(...warning);
   const content: UpstreamContent = {
     title: `${filter.name}#${use.role}`,
     servers,

@@ -72,8 +72,8 @@ export class Purges implements Disposable {
     for (const { unit } of this.kit.units().values()) {
       const [origin] = unit.origins;
       if (unit.kind !== 'pipeline' || origin?.name !== object.name || keyOf(origin) !== key) continue;
-      const pools = unit.content.filters.flatMap(({ spec }): unknown => spec['pools']);
-      const caches = pools.some((pool) => typeof pool === 'object' && pool !== null && 'memoryCache' in pool);
+      const places = unit.content.filters.flatMap(({ spec }): unknown[] => [spec, spec['pools']].flat());
+      const caches = places.some((place) => typeof place === 'object' && place !== null && 'memoryCache' in place);
       if (caches) names.push(unit.name.slice('pipeline/'.length));
     }
     return names;

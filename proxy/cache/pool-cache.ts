@@ -13,6 +13,13 @@ import type { CacheStore } from './store.ts';
 
 export type CacheEvent = (typeof cacheEvents)[number];
 
+interface CachedPool {
+  readonly upstream: Upstream;
+  readonly compresses: boolean;
+  /** A scope only returns it while its filter is built. */
+  readonly store: CacheStore;
+}
+
 /** How long a directory keeps a header that responses no longer name in Vary. */
 const varyRetentionMs = 600_000;
 
@@ -26,9 +33,9 @@ export class PoolCache {
   /** The pool has `compression`. */
   readonly compresses: boolean;
 
-  constructor(spec: MemoryCacheSpec, upstream: Upstream, scope: FilterScope, compresses: boolean) {
+  constructor(spec: MemoryCacheSpec, scope: FilterScope, { upstream, compresses, store }: CachedPool) {
     this.compresses = compresses;
-    this.store = scope.cacheStore();
+    this.store = store;
     this.policy = policyOf(spec, this.store.maxRecordBytes, upstream);
     this.upstream = upstream;
     this.scope = scope;

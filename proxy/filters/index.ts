@@ -3,6 +3,7 @@
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { bandwidthLimiter } from './bandwidth-limiter/filter.ts';
 import { bodyReplacer } from './body-replacer/filter.ts';
+import { cache } from './cache/filter.ts';
 import { certExtractor } from './cert-extractor/filter.ts';
 import { connectControl } from './connect-control/filter.ts';
 import { corsAdaptor } from './cors-adaptor/filter.ts';
@@ -42,6 +43,7 @@ import { webSocketProxy } from './web-socket-proxy/filter.ts';
 
 const definitions: readonly FilterDefinition[] = [
   bandwidthLimiter,
+  cache,
   certExtractor,
   connectControl,
   corsAdaptor,

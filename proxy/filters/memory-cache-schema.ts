@@ -2,7 +2,7 @@
 // older proxies reject fields that they do not know.
 
 import { z } from 'zod';
-import { durationField } from '#proxy/primitives/duration.ts';
+import { durationField, durationMs } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, methodList, requiredText, statusCode } from '#proxy/primitives/fields.ts';
 import { headerName } from './header-schema.ts';
 
@@ -54,6 +54,29 @@ export const memoryCacheSchema = z
   .meta({ description: 'Caches responses in memory, as a shared HTTP cache (RFC 9111).' });
 
 export type MemoryCacheSpec = z.infer<typeof memoryCacheSchema>;
+
+/** Settings that have no effect, as path and message. They are warnings, because the pool works without them. */
+export function cacheWarnings(spec: MemoryCacheSpec): [path: string, message: string][] {
+  const { methods = [], expiration = '0s', maxExpiration, ignoreServerCacheControl } = spec;
+  const found: [string, string][] = [];
+  const warn = (field: string, message: string): void => void found.push([`memoryCache.${field}`, message]);
+  const others = methods.filter((method) => method !== 'GET' && method !== 'HEAD');
+  if (others.length > 0) warn('methods', `responses to ${others.join(', ')} are never cached; list only GET and HEAD`);
+  for (const field of ['methods', 'codes'] as const) {
+    if (spec[field]?.length !== 0) continue;
+    warn(field, 'the list is empty, so nothing is cached; remove the field to use the default');
+  }
+  if (ignoreServerCacheControl === true && durationMs(expiration) <= 0) {
+    warn('ignoreServerCacheControl', 'no response has a lifetime, so nothing is cached; set `expiration`');
+  }
+  if (maxExpiration !== undefined && durationMs(maxExpiration) < durationMs(expiration)) {
+    warn(
+      'expiration',
+      `${expiration} is limited to the \`maxExpiration\` of ${maxExpiration}; raise or remove \`maxExpiration\``,
+    );
+  }
+  return found;
+}
 
 /** For `pools` that have not been validated. */
 export function hasCache(pools: unknown): boolean {

@@ -4,6 +4,7 @@
 import { aiGatewayProxySchema } from './ai-gateway-proxy/schema.ts';
 import { bandwidthLimiterSchema } from './bandwidth-limiter/schema.ts';
 import { bodyReplacerSchema } from './body-replacer/schema.ts';
+import { cacheSchema } from './cache/schema.ts';
 import { certExtractorSchema } from './cert-extractor/schema.ts';
 import { connectControlSchema } from './connect-control/schema.ts';
 import { corsAdaptorSchema } from './cors-adaptor/schema.ts';
@@ -43,6 +44,7 @@ import { wasmHostSchema } from './wasm-host/schema.ts';
 import { webSocketProxySchema } from './web-socket-proxy/schema.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 
+export { cacheWarnings } from './memory-cache-schema.ts';
 export { asHttp, poolSchema, type Pool } from './pool-schema.ts';
 export { balancingPolicies } from './load-balance-schema.ts';
 export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';
@@ -65,6 +67,7 @@ export { isBuiltIn, literal, variablesIn } from '#proxy/variables/text.ts';
 const list = [
   aiGatewayProxySchema,
   bandwidthLimiterSchema,
+  cacheSchema,
   certExtractorSchema,
   connectControlSchema,
   corsAdaptorSchema,

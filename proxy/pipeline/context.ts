@@ -58,6 +58,7 @@ export class Context implements RequestContext {
   maxBodySize = -1;
   /** Set by the request path. */
   arrival: Arrival | null = null;
+  cacheOffer: RequestContext['cacheOffer'] = null;
   /** Set by the request path. */
   trace: RequestTrace | null = null;
   /** Set by the MQTT broker's hooks. */

@@ -5,7 +5,9 @@
 #     server gets GET /news
 #   curl -i -H 'Cookie: session=ada' http://cache.localhost:8080/news
 #     Cache-Status: easegress; fwd=miss; detail=cookie
-# The second response is a hit: it still shows the first request.
+# The second response is a hit: it still shows the first request. A Cache filter does the same for the pools that come after it:
+#   curl -i http://cache.localhost:8080/filtered
+#     Cache-Status: easegress; fwd=uri-miss; stored
 apiVersion: easegress.megaease.com/v1alpha1
 kind: Pipeline
 metadata:
@@ -24,6 +26,22 @@ spec:
             ignoreQuery: [utm_*]
 ---
 apiVersion: easegress.megaease.com/v1alpha1
+kind: Pipeline
+metadata:
+  name: cache-filter
+spec:
+  filters:
+    - name: cache
+      kind: Cache
+      memoryCache:
+        expiration: 1m
+    - name: proxy
+      kind: Proxy
+      pools:
+        - servers:
+            - url: http://127.0.0.1:9001
+---
+apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
 metadata:
   name: cache
@@ -32,5 +50,7 @@ spec:
   rules:
     - host: cache.localhost
       paths:
+        - pathPrefix: /filtered
+          backend: cache-filter
         - pathPrefix: /
           backend: cache

@@ -2,6 +2,7 @@
 
 import { PoolCache } from '#proxy/cache/pool-cache.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import {
   defineFilter,
   type FilterInstance,
@@ -30,7 +31,11 @@ export const proxy = defineFilter({
         spanName,
         cache:
           memoryCache &&
-          new PoolCache(memoryCache, scope.upstream(`pools[${index}]`), scope, compression !== undefined),
+          new PoolCache(memoryCache, scope, {
+            upstream: scope.upstream(`pools[${index}]`),
+            compresses: compression !== undefined,
+            store: scope.cacheStore(),
+          }),
         compression: compression && new Compression(compression, scope),
       }),
     );
@@ -63,6 +68,11 @@ class ProxyFilter implements FilterInstance {
     const pool = this.pools.choose(request, ctx);
     pool.compression?.enable(ctx);
     this.mirror?.copy(request, ctx);
-    return new PoolCall(ctx, pool, this.scope).begin(request);
+    return new PoolCall(ctx, withOfferedCache(pool, ctx), this.scope).begin(request);
   }
+}
+
+function withOfferedCache(pool: ProxyPool, { cacheOffer, namespace }: RequestContext): ProxyPool {
+  if (cacheOffer === null || pool.cache !== undefined || namespace !== defaultNamespace) return pool;
+  return { ...pool, cache: cacheOffer(pool.upstream, pool.compression !== undefined) };
 }

@@ -1,0 +1,28 @@
+import { describe, expect, it } from 'vitest';
+import { createCacheMemory } from '#proxy/cache/memory.ts';
+import { CacheStore } from '#proxy/cache/store.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { FilterBench } from '#test/support/filter-run.ts';
+import { TestKit } from '#test/support/pipeline-kit.ts';
+import { cache } from './filter.ts';
+import { cacheSchema } from './schema.ts';
+
+const poolCalled = (name: string): Upstream => ({ name, title: name, send: () => ({ endpoint: '', cancel() {} }) });
+
+describe('Cache', () => {
+  it('lets the request go on, and offers each pool a cache of its own', () => {
+    const kit = Object.assign(new TestKit(cache), { cache: new CacheStore(createCacheMemory(2 ** 20), 0) });
+    const { end, response, ctx } = new FilterBench(cache, { memoryCache: { expiration: '1m' } }, kit).send();
+    const [stable, canary] = [poolCalled('stable'), poolCalled('canary')];
+    const offered = ctx.cacheOffer?.(stable, false);
+    expect([end, response, offered?.policy.expiration]).toEqual(['passed', null, 60_000]);
+    expect(ctx.cacheOffer?.(stable, false)).toBe(offered);
+    expect(ctx.cacheOffer?.(canary, false).directoryKey('a.test/')).not.toBe(offered?.directoryKey('a.test/'));
+  });
+
+  it('warns of settings that have no effect', () => {
+    expect(cacheSchema.check?.({ memoryCache: { methods: ['POST'] } })).toEqual([
+      ['memoryCache.methods', expect.stringContaining('POST'), 'SuspiciousValue'],
+    ]);
+  });
+});

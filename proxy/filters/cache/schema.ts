@@ -1,0 +1,20 @@
+// Fields of the Cache filter, which gives a cache to the pools that the request reaches later.
+
+import { z } from 'zod';
+import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
+import { cacheEvents, cacheWarnings, memoryCacheSchema } from '../memory-cache-schema.ts';
+
+const spec = z.strictObject({ memoryCache: memoryCacheSchema.default({}) });
+
+export const cacheSchema = defineFilterSchema({
+  kind: 'Cache',
+  description: 'Caches the responses of the Proxy that the request reaches next, such as the backend of a route.',
+  spec,
+  results: [],
+  status: 'stable',
+  untrusted: 'yes',
+  since: '0.1.0',
+  inactive: [],
+  events: cacheEvents,
+  check: ({ memoryCache }) => cacheWarnings(memoryCache).map(([path, message]) => [path, message, 'SuspiciousValue']),
+});
