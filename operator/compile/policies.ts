@@ -14,17 +14,20 @@ type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;
 /** Only generated pipelines have a `reserve`. */
 export type RetryWithReserve = PolicyOf<'Retry'> & { readonly reserve?: number };
 
+/** Only generated pipelines have `timesBody`. It also applies to the `timeout` of the pool. */
+export type LimiterWithBody = PolicyOf<'TimeLimiter'> & { readonly timesBody?: true };
+
 /** Unknown names are skipped; upstreams.ts reports them. */
 export function policiesOf(
   pool: Pool,
   policies: readonly ResiliencePolicy[],
-): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit' | 'rate'> {
+): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit' | 'timesBody' | 'rate'> {
   const named = <K extends Kind>(kind: K): PolicyOf<K> | undefined =>
     policyNamed(policies, kind, pool[policyFields[kind]]);
   const retry = named('Retry');
   const breaker = named('CircuitBreaker');
   const rate = named('RateLimiter');
-  const limiter = named('TimeLimiter');
+  const limiter: LimiterWithBody | undefined = named('TimeLimiter');
   const timeLimit = limiter === undefined ? 0 : durationMs(limiter.timeoutDuration);
   // Pools of GRPCProxy have no such field.
   const { failureCodes: codes = [] } = pool as Partial<Pool>;
@@ -32,6 +35,7 @@ export function policiesOf(
     ...(retry === undefined ? {} : { retry: retryOf(retry, codes) }),
     ...(breaker === undefined || breaker.mode === 'DISABLED' ? {} : { breaker: breakerOf(breaker, codes) }),
     ...(timeLimit === 0 ? {} : { timeLimit }),
+    ...(limiter?.timesBody === true ? { timesBody: true } : {}),
     ...(rate === undefined ? {} : { rate: rateOf(rate) }),
   };
 }

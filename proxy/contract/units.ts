@@ -387,6 +387,8 @@ export const upstreamContent = z.strictObject({
   rate: upstreamRate.optional().meta({ since: 12, protects: true }),
   /** Timeout until the response head, over all attempts. Absent = none. */
   timeLimit: z.number().int().min(1).optional().meta({ since: 11 }),
+  /** `timeout` and `timeLimit` last until the end of the response body. Tunnels are exempt. */
+  timesBody: z.literal(true).optional().meta({ since: 15 }),
   tls: upstreamTls,
 });
 

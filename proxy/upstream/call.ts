@@ -14,7 +14,7 @@ import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { repeatable } from '#proxy/exchange/repeatable-body.ts';
 import { asksUpgrade, type ExchangeObserver } from '#proxy/http/client-exchange.ts';
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from './awaited.ts';
-import type { Deadline, DeadlineQueue } from './deadlines.ts';
+import { type Clock, type Deadline, type DeadlineQueue, longestTimerMs } from './deadlines.ts';
 import type { FailureTally } from './failure-tally.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './pool.ts';
 import type { Selector } from './selector.ts';
@@ -25,6 +25,7 @@ import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstrea
 /** What calls need of their upstream. */
 export interface CallOwner {
   readonly name: string;
+  readonly clock: Clock;
   now(): number;
   /** Null = no time-out. */
   readonly deadlines: DeadlineQueue | null;
@@ -32,6 +33,8 @@ export interface CallOwner {
   readonly stalls: DeadlineQueue | null;
   /** `stalls` also applies to tunnels and gRPC streams. */
   readonly limitsStreams: boolean;
+  /** Timeouts do not end with the response head. */
+  readonly timesBody: boolean;
   readonly selector: Selector | null;
   readonly failures: FailureTally | null;
   /** Null = its endpoints are never withdrawn. */
@@ -67,6 +70,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private readonly callbacks: UpstreamCallbacks;
   private exchange: OriginExchange | null = null;
   private cancelConnect: (() => void) | null = null;
+  private cancelBodyTimer: (() => void) | null = null;
   /** The request's body, or one made here to send that again. */
   private body: RepeatableBody | null = null;
   private address = 0;
@@ -195,6 +199,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
 
   head(head: ResponseHead, body: Body | null): void {
     this.headSeen = true;
+    if (this.owner.timesBody && body !== null && head.status !== 101) this.timeBody();
     this.owner.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
@@ -230,6 +235,16 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.over = true;
     this.owner.stalls?.remove(this);
     this.leave();
+  }
+
+  /** The body gets the time that is left of this attempt, or of all attempts if that is less. */
+  private timeBody(): void {
+    const due = Math.min(this.due || Infinity, this.callbacks.dueAt || Infinity);
+    const left = Math.ceil(due - this.owner.now());
+    if (left > longestTimerMs) return;
+    this.cancelBodyTimer = this.owner.clock.timer(Math.max(1, left), () => {
+      this.exchange?.breakOff(new ProxyError('UpstreamTimeout', 'the response was not complete within its timeout'));
+    });
   }
 
   /**
@@ -321,6 +336,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   private leave(): void {
+    this.cancelBodyTimer?.();
     this.addLoad(-1);
     this.owner.left(this);
     this.callbacks.released?.();

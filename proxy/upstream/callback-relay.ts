@@ -38,6 +38,10 @@ export abstract class CallbackRelay implements UpstreamCallbacks {
     return this.callbacks.account ?? null;
   }
 
+  get dueAt(): number {
+    return this.callbacks.dueAt ?? 0;
+  }
+
   inform(status: number, headers: HeaderList): void {
     this.callbacks.inform(status, headers);
   }

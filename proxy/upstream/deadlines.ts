@@ -18,6 +18,9 @@ export interface Clock {
   timer(ms: number, fn: () => void): () => void;
 }
 
+/** A longer timer of Node fires at once. */
+export const longestTimerMs = 2 ** 31 - 1;
+
 export class DeadlineQueue {
   readonly ms: number;
   private readonly clock: Clock;
@@ -65,7 +68,7 @@ export class DeadlineQueue {
   }
 
   private arm(ms: number): void {
-    this.cancelTimer = this.clock.timer(ms, () => {
+    this.cancelTimer = this.clock.timer(Math.min(ms, longestTimerMs), () => {
       this.cancelTimer = null;
       this.sweep();
     });

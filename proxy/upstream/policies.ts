@@ -116,6 +116,10 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     this.permit = permit;
   }
 
+  override get dueAt(): number {
+    return this.due;
+  }
+
   begin(request: UpstreamRequest, now: number): this {
     this.startedAt = now;
     this.policies.limits?.add(this);

@@ -124,6 +124,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return this.content.idleTimeout !== undefined;
   }
 
+  get timesBody(): boolean {
+    return this.content.timesBody === true;
+  }
+
   private get connectKit(): ConnectKit {
     const {
       queues,

@@ -50,6 +50,8 @@ export interface UpstreamCallbacks {
   readonly account?: BodyAccount | null;
   /** One of `readyServers`. The request then goes to no other. Like `sent` and `released`, only for pools without policies or a cache. */
   readonly server?: string | undefined;
+  /** When the time limit over all attempts ends, on the upstream's clock; 0 or absent = never. */
+  readonly dueAt?: number;
   /** There is a connection, and the request is being written to it. */
   sent?(): void;
   /** The call is over, with its response body or tunnel. After a failure, this comes before error(). */

@@ -82,6 +82,9 @@ const routes = [
     rule('/nobody', [cors({})]),
     rule('/slow', [marked], { backendRefs: [shop], timeouts: { request: '50ms' } }),
     rule('/slow-attempt', [], { backendRefs: [shop], timeouts: { backendRequest: '50ms' } }),
+    rule('/trickle', [], { backendRefs: [shop], timeouts: { request: '300ms' }, retry: {} }),
+    rule('/trickle-attempt', [], { backendRefs: [shop], timeouts: { request: '1000h', backendRequest: '300ms' } }),
+    rule('/patient', [], { backendRefs: [shop], timeouts: { request: '1000h' } }),
     rule('/retried', [], { backendRefs: [shop], retry: { codes: [500], attempts: 2, backoff: '1ms' } }),
     rule('/no-codes', [], { backendRefs: [shop], retry: { attempts: 2 } }),
   ]),
@@ -92,6 +95,7 @@ const routes = [
     rule('/limit-b', [requestHeaders({ set: pairs({ 'X-A': 'b' }) }), using('limit')]),
     rule('/cache', [using('login'), using('cache')], {}),
     rule('/open-cache', [using('cache')]),
+    rule('/cached-backends', [using('any-cache'), using('login')], { backendRefs: [shop, shadow] }),
     rule('/function', [requestHeaders({ set: pairs({ 'X-Name': 'Ada' }) }), using('function')], {}),
     rule('/later', [using('later')]),
   ]),
@@ -121,18 +125,25 @@ const extensions = [
     },
   ]),
   pipeline('cache', [{ name: 'proxy', kind: 'Proxy', pools: [{ service: shop, memoryCache: {} }] }]),
+  pipeline('any-cache', [{ name: 'cache', kind: 'Cache' }]),
   pipeline('function', [{ name: 'greet', kind: 'Function', function: 'greet' }]),
   pipeline('broken', [{ name: 'unknown', kind: 'Unknown' }]),
   object('FunctionSpec', 'greet', { runtime: 'inline', source: { inline: greet } }),
 ];
 const password = `Authorization: Basic ${btoa('ada:secret')}`;
 
-/** The query says how to respond: `hang`, or `status` for the first `times` requests with this URL. */
+/** The query says how to respond: `hang`, `trickle` for so many milliseconds, or `status` for the first `times` requests with this URL. */
 async function respond(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { url = '', headers } = request;
   seen[name]?.push({ url, headers, body: await text(request) });
   const query = new URLSearchParams(url.split('?')[1]);
   if (query.has('hang')) return;
+  if (query.has('trickle')) {
+    const writing = setInterval(() => response.write('.'), 10);
+    const ending = setTimeout(() => response.end('end'), Number(query.get('trickle')));
+    response.once('close', () => [writing, ending].forEach(clearTimeout));
+    return;
+  }
   const status = requestsFor(url, name).length <= Number(query.get('times')) ? Number(query.get('status')) : 200;
   response.writeHead(status, { 'Cache-Control': 'public, max-age=60', 'Access-Control-Allow-Origin': '*' }).end(url);
 }
@@ -233,6 +244,15 @@ describe('timeouts and retries', () => {
     expect([status, headers.has('x-rule'), (await ask('/slow-attempt?hang')).status]).toEqual([504, true, 504]);
   });
 
+  it.each(['/trickle', '/trickle-attempt'])('abort a body of %s that is not complete in time', async (path) => {
+    const response = await fetch(`http://127.0.0.1:${port}${path}?trickle=60000`);
+    await expect(response.text()).rejects.toThrow('terminated');
+  });
+
+  it('let a body finish within a timeout that is longer than any timer', async () => {
+    expect(await (await fetch(`http://127.0.0.1:${port}/patient?trickle=50`)).text()).toMatch(/\.end$/);
+  });
+
   it.each([
     ['/retried?status=500&times=2', 200, 3],
     ['/retried?status=500&times=3', 500, 3],
@@ -295,6 +315,12 @@ describe('a Pipeline as ExtensionRef', () => {
     for (const target of ['/open-cache', '/open-cache']) expect((await ask(target)).body).toBe(target);
     expect(requestsFor('/open-cache')).toHaveLength(1);
     expect([(await ask('/cache', password)).status, (await ask('/cache')).status]).toEqual([200, 401]);
+  });
+
+  it('caches the responses of each backend with a Cache filter, and still runs the filters after it', async () => {
+    for (let i = 0; i < 40; i++) expect((await ask('/cached-backends', password)).status).toBe(200);
+    expect(['shop', 'shadow'].map((name) => requestsFor('/cached-backends', name).length)).toEqual([1, 1]);
+    expect((await ask('/cached-backends')).status).toBe(401);
   });
 
   it('calls a function', async () => {

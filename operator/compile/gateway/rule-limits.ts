@@ -4,7 +4,7 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import type { GrpcRule, HttpRule } from '#operator/resources/gateway/routes.ts';
 import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
 import { defaultTimeout } from '../ingress/backends.ts';
-import type { RetryWithReserve } from '../policies.ts';
+import type { LimiterWithBody, RetryWithReserve } from '../policies.ts';
 import type { Fields } from './filter-steps.ts';
 
 export interface RuleLimits {
@@ -32,9 +32,11 @@ export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): Ru
   const timeout = backendRequest ?? (request !== undefined || streams ? '0s' : defaultTimeout);
   const pool: Record<string, unknown> = { timeout };
   const policies: ResiliencePolicy[] = [];
-  if (request !== undefined && durationMs(request) > 0) {
-    pool['timeLimiterPolicy'] = 'request';
-    policies.push({ name: 'request', kind: 'TimeLimiter', timeoutDuration: request });
+  if ([request, backendRequest].some((stated = '0s') => durationMs(stated) > 0)) {
+    const timeoutDuration = request ?? '0s';
+    const policy: LimiterWithBody = { name: 'request', kind: 'TimeLimiter', timeoutDuration, timesBody: true };
+    pool['timeLimiterPolicy'] = policy.name;
+    policies.push(policy);
   }
   if (retry !== undefined && retry.attempts !== 0) {
     const { codes, attempts = 1, backoff = '25ms' } = retry;
