@@ -13,6 +13,8 @@ export interface Counterpart {
 /** What the gateway does without such an object. */
 const needless: Readonly<Record<string, string>> = {
   IngressController: 'Ingresses are served without it, and `--ingress-ports` and `--ingress-class` take its settings',
+  GatewayController:
+    'Gateways are served without it if their GatewayClass has `controllerName: megaease.com/ingress-controller`; a cluster also needs `gatewayAPI.enabled` in the chart',
   StatusSyncController: '`easegress status` shows the status of objects without it, and `easegress top` their figures',
   RawConfigTrafficController: 'objects are served without it',
   TrafficController: 'objects are served without it',
@@ -27,7 +29,6 @@ const customData =
 const replaced: Readonly<Record<string, string>> = {
   AutoCertManager: 'let cert-manager maintain the certificates, and name their Secrets in `certificateRefs`',
   GRPCServer: 'use an HTTPServer, which also serves gRPC, and a `Proxy` with `h2c://` servers',
-  GatewayController: 'Gateways and their routes need no controller; docs/gateway-api.md says how to serve them',
   FaaSController:
     'write each of its functions as a FunctionSpec with `runtime: knative` or `container`, which needs no controller and is also selected by `X-FaaS-Func-Name`',
   MeshController: 'list the services in a ServiceMesh, which needs no controller',

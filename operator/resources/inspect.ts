@@ -35,6 +35,8 @@ interface Walk {
 /** Finding a similar field takes some 30 µs, so an object with very many unknown fields could block the operator. */
 const mostLookedFor = 1000;
 
+const withoutValue = 'has no value, but restricts access; set its value';
+
 interface Place {
   readonly path: FieldPath;
   readonly pattern: string;
@@ -94,7 +96,7 @@ function inspectMembers(
         walk.findings.push({
           code: 'InvalidField',
           path,
-          message: `\`${name}\` has no value, but restricts access; set its value`,
+          message: `\`${name}\` ${withoutValue}`,
         });
       }
       continue;
@@ -179,6 +181,11 @@ function meant(name: string): string {
  */
 export function isMisspelt({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
   return code === 'UnknownField' && message.endsWith('`?') && message.includes(' did you mean `');
+}
+
+/** Whether the finding is about a field that restricts access and is null. */
+export function isWithoutValue({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
+  return code === 'InvalidField' && message.endsWith(withoutValue);
 }
 
 /** Suggests `pathPrefix` for `prefix`: the only field here with this ending is more likely than one in another object. */

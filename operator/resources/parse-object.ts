@@ -66,7 +66,7 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   Gateway: ({ spec }) => readGateway(spec),
   HTTPRoute: ({ spec }) => readHttpRoute(spec),
   GRPCRoute: ({ spec }) => readGrpcRoute(spec),
-  BackendTLSPolicy: ({ spec }) => readBackendTlsPolicy(spec),
+  BackendTLSPolicy: readBackendTlsPolicy,
 };
 
 function readBounded(spec: unknown, read: () => Reading<unknown>): Reading<unknown> {

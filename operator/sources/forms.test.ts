@@ -156,6 +156,7 @@ describe('what is of Easegress and no object here', () => {
   it.each([
     ['kind: StatusSyncController\nname: a', 'ForeignKind', '`easegress status` shows the status of objects without it'],
     ['apiVersion: apps/v1\nkind: ControllerRevision\nmetadata: {name: db}', 'ForeignKind', 'it is ignored'],
+    ['kind: GatewayController\nname: a', 'ForeignKind', 'Gateways are served without it'],
     ['kind: FaaSController\nname: a', 'UnknownKind', 'write each of its functions as a FunctionSpec'],
     ['name: a\nimage: a\nminReplica: 1', 'NotAnObject', '`minReplica` as `scale.min`'],
     ['kind: Function\nname: a', 'UnknownKind', 'did you mean `FunctionSpec`?'],

@@ -34,7 +34,7 @@ export type BackendTlsPolicySpec = z.infer<typeof backendTlsPolicySchema> & Faul
 export const backendTlsPolicyKind = {
   ...gatewayApi,
   kind: 'BackendTLSPolicy',
-  otherVersions: ['v1alpha3'],
+  otherVersions: ['v1alpha3', 'v1alpha2'],
   plural: 'backendtlspolicies',
   singular: 'backendtlspolicy',
   shortNames: ['btlspolicy'],

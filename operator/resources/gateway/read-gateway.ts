@@ -16,11 +16,35 @@ export function readGateway(spec: RawObject['spec']): Reading<GatewaySpec> {
   return { value: { gatewayClassName, listeners: [], addresses: [], fault }, findings };
 }
 
-export function readBackendTlsPolicy(spec: RawObject['spec']): Reading<BackendTlsPolicySpec> {
+export function readBackendTlsPolicy(object: Pick<RawObject, 'spec' | 'namespace'>): Reading<BackendTlsPolicySpec> {
+  const spec = withCurrentNames(object);
   const { value, findings } = readStrictly(backendTlsPolicySchema, spec, ['spec']);
   const fault = faultOf(findings);
   if (value !== null) return { value: { ...value, fault }, findings };
   const targetRefs = readableEntries(policyTargetSchema, spec['targetRefs']);
   const validation = { caCertificateRefs: [], hostname: '', subjectAltNames: [] };
   return { value: { targetRefs, validation, options: {}, fault }, findings };
+}
+
+const renamed: Readonly<Record<string, string>> = {
+  caCertRefs: 'caCertificateRefs',
+  wellKnownCACerts: 'wellKnownCACertificates',
+};
+
+/** Version v1alpha2 has one `targetRef`, which may name the policy's own namespace, and `tls` in place of `validation`. */
+function withCurrentNames({ spec, namespace }: Pick<RawObject, 'spec' | 'namespace'>): RawObject['spec'] {
+  const { targetRef, tls, ...rest } = spec;
+  if (!isMapping(targetRef) || !isMapping(tls) || 'targetRefs' in rest || 'validation' in rest) return spec;
+  const { namespace: stated = namespace, ...target } = targetRef;
+  const validation = Object.entries(tls).map(([name, value]) => [
+    Object.hasOwn(renamed, name) ? renamed[name] : name,
+    value,
+  ]);
+  // A policy has never applied to another namespace. With a kind that is no Service, it gets a finding and closes nothing.
+  const targetRefs = [stated === namespace ? target : { ...target, kind: `Service in namespace ${String(stated)}` }];
+  return { ...rest, targetRefs, validation: Object.fromEntries(validation) };
+}
+
+function isMapping(value: unknown): value is RawObject['spec'] {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

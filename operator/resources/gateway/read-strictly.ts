@@ -3,6 +3,7 @@
 
 import type { z } from 'zod';
 import { type FieldPath, type Finding, formatPath, isError } from '../finding.ts';
+import { isWithoutValue } from '../inspect.ts';
 import { readFields } from '../read-fields.ts';
 
 export interface StrictRead<T> {
@@ -23,7 +24,7 @@ const restricting: ReadonlySet<unknown> = new Set([
 
 export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at: FieldPath): StrictRead<z.infer<S>> {
   const read = readFields(schema, stated, { at });
-  const findings = read.findings.map((finding): Finding => {
+  const findings = withoutNulls(read.findings).map((finding): Finding => {
     if (finding.code !== 'UnknownField' || !finding.path.slice(0, -1).some((step) => restricting.has(step))) {
       return finding;
     }
@@ -31,6 +32,16 @@ export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at
     return { ...finding, code: 'UnknownProtectingField', message };
   });
   return { value: findings.some(isError) ? null : read.value, findings };
+}
+
+/**
+ * Helm charts render empty fields, and the API server drops them. Next to an unknown field, an empty one stays an error:
+ * its content is probably indented wrongly.
+ */
+function withoutNulls(findings: readonly Finding[]): readonly Finding[] {
+  const above = ({ path }: Finding): string => formatPath(path.slice(0, -1));
+  const doubtful = new Set(findings.filter(({ code }) => code.startsWith('Unknown')).map(above));
+  return findings.filter((finding) => !isWithoutValue(finding) || doubtful.has(above(finding)));
 }
 
 /** The first error, for a condition. */

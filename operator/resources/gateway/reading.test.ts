@@ -65,6 +65,22 @@ describe('a route', () => {
     expect(readHttpRoute({ rules: [rule] }).value?.rules).toMatchObject([{ matches: [], fault: expect.any(String) }]);
   });
 
+  it('may call the group of a Service `core`', () => {
+    const read = readHttpRoute({ rules: [{ backendRefs: [{ ...backendRefs[0], group: 'core' }] }] });
+    expect(read.value?.rules).toMatchObject([{ backendRefs: [{ group: '' }] }]);
+  });
+
+  it('may have the empty fields that Helm charts render', () => {
+    const rule = { matches: null, filters: null, backendRefs: [{ ...backendRefs[0], filters: null }] };
+    const read = readHttpRoute({ hostnames: null, rules: [rule] });
+    expect(read).toMatchObject({ findings: [], value: { hostnames: [], rules: [{ backendRefs, fault: null }] } });
+  });
+
+  it('has no empty `filters` next to what should be in them', () => {
+    const read = readHttpRoute({ rules: [{ filters: null, type: 'ExtensionRef', backendRefs }] });
+    expect(found(read)).toContain('InvalidField spec.rules[0].filters');
+  });
+
   it('only warns of fields that restrict nothing', () => {
     const read = readHttpRoute({ rules: [{ backendRefs, future: 1, sessionPersistence: { type: 'Cookie' } }] });
     expect(found(read)).toEqual(['UnknownField spec.rules[0].future', 'NotYetActive spec.rules[0].sessionPersistence']);
@@ -89,9 +105,22 @@ describe('an invalid object stays known:', () => {
 
   it('a BackendTLSPolicy keeps its targets', () => {
     const targetRefs = [{ kind: 'Service', name: 'web' }];
-    expect(readBackendTlsPolicy({ targetRefs, validation: {} }).value).toMatchObject({
+    expect(readBackendTlsPolicy({ namespace: 'default', spec: { targetRefs, validation: {} } }).value).toMatchObject({
       targetRefs,
       fault: expect.stringContaining('`hostname` is missing'),
+    });
+  });
+});
+
+describe('a BackendTLSPolicy of v1alpha2', () => {
+  const target = { group: '', kind: 'Service', name: 'web' };
+  const caCertRefs = [{ group: '', kind: 'ConfigMap', name: 'ca' }];
+
+  it('is read under the current names', () => {
+    const spec = { targetRef: { ...target, namespace: 'shop' }, tls: { caCertRefs, hostname: 'web.test' } };
+    expect(readBackendTlsPolicy({ namespace: 'shop', spec })).toMatchObject({
+      findings: [],
+      value: { targetRefs: [target], validation: { caCertificateRefs: caCertRefs, hostname: 'web.test' }, fault: null },
     });
   });
 });

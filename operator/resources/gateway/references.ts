@@ -13,8 +13,9 @@ export function gatewayReferences(object: RawObject): readonly string[] {
   return [...new Set(keys)];
 }
 
-function referencesOf({ kind, spec }: RawObject): readonly ObjectRef[] {
-  if (kind === 'BackendTLSPolicy') return readBackendTlsPolicy(spec).value?.validation.caCertificateRefs ?? [];
+function referencesOf(object: RawObject): readonly ObjectRef[] {
+  const { kind, spec } = object;
+  if (kind === 'BackendTLSPolicy') return readBackendTlsPolicy(object).value?.validation.caCertificateRefs ?? [];
   const gateway = kind === 'Gateway' ? readGateway(spec).value : null;
   if (gateway === null) return [];
   const { frontend, backend } = gateway.tls ?? {};

@@ -30,7 +30,10 @@ export const hostname = z
     'a DNS name without a port, such as `shop.example.com` or `*.example.com`',
   );
 
-export const localRefSchema = z.strictObject({ group: group.default(''), kind: name, name });
+/** Traefik's examples call the group of Services and Secrets `core`, as the first drafts of the API did. */
+const referredGroup = group.overwrite((text) => (text === 'core' ? '' : text)).default('');
+
+export const localRefSchema = z.strictObject({ group: referredGroup, kind: name, name });
 export const objectRefSchema = localRefSchema.extend({ namespace: name.optional() });
 export const secretRefSchema = objectRefSchema.extend({ kind: name.default('Secret') });
 export const backendObjectRefSchema = objectRefSchema.extend({ kind: name.default('Service'), port: port.optional() });

@@ -36,7 +36,9 @@ export class Ancestors {
     }
     this.targets.delete(key);
     if (policy === undefined) return;
-    const services = servicesIn(listOf(policy.spec['targetRefs']), policy.namespace);
+    // Version v1alpha2 has a single `targetRef`.
+    const { targetRef, targetRefs = [targetRef] } = policy.spec;
+    const services = servicesIn(listOf(targetRefs), policy.namespace);
     this.targets.set(key, services);
     for (const service of services) this.policies.set(service, (this.policies.get(service) ?? new Set()).add(key));
   }
