@@ -45,7 +45,7 @@ const wholeRun = [
   '-cleanup-base-resources=false',
 ];
 
-// Reports of other gateways count this case as core. Version 1.6.3 only runs it with a feature whose other case needs a Service
+// Versions 1.6.0 and 1.6.1 count this case as core. Version 1.6.3 only runs it with a feature whose other case needs a Service
 // in the Gateway's namespace, so it runs on its own.
 const parametersRun = ['-run-test=GatewayInvalidParametersRef', '-supported-features=Gateway,GatewayInfrastructure'];
 

@@ -14,6 +14,9 @@ export const gatewayRoutes: Keys = { name: 'gateway-routes', level: 0, absent: n
 /** `namespace/name` of the Gateways of any class with a listener on a port, oldest first. Key: the port. */
 export const gatewayPorts: Keys = { name: 'gateway-ports', level: 0, absent: null };
 
+/** Object keys of the routes with a hostname, and `namespace/name` of the Gateways with a listener for it. Key: the hostname. */
+export const hostUsers: Keys = { name: 'gateway-host-users', level: 0, absent: null };
+
 /** Names of the Gateways' Services that lead to a port of the proxies, oldest first. Key: `namespace port`. */
 export const allocatedPorts: Keys = { name: 'gateway-allocated-ports', level: 0, absent: null };
 
@@ -30,11 +33,14 @@ export function gatewayClaims(object: TypedObject): readonly GatewayClaim[] {
     Array.from(new Set(keys), (key) => ({ kind, key, member: `${createdAt} ${value}`, value }));
   if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') {
     const parents = object.spec.parentRefs.flatMap((reference) => gatewayOf(reference, namespace) ?? []);
-    return claims(gatewayRoutes, parents, `${object.kind}/${namespace}/${name}`);
+    const key = `${object.kind}/${namespace}/${name}`;
+    return [...claims(gatewayRoutes, parents, key), ...claims(hostUsers, object.spec.hostnames, key)];
   }
   if (object.kind === 'Gateway') {
     const ports = object.spec.listeners.map(({ port }) => String(port));
-    return claims(gatewayPorts, ports, `${namespace}/${name}`);
+    const hostnames = object.spec.listeners.map(({ hostname = '' }) => hostname);
+    const key = `${namespace}/${name}`;
+    return [...claims(gatewayPorts, ports, key), ...claims(hostUsers, hostnames, key)];
   }
   if (object.kind === 'Service' && isGatewayService(object)) {
     const ports = object.spec.ports.map(({ targetPort }) => `${namespace} ${targetPort}`);

@@ -13,6 +13,7 @@ import { areaOf, seniority } from '../tenancy/areas.ts';
 import { holderAgainst } from '../tenancy/holders.ts';
 import { hostRefusal, isStrict } from '../tenancy/hosts.ts';
 import type { ServedListener } from './attachment.ts';
+import { type Bypass, bypassesOf } from './bypasses.ts';
 import { covers, hostMatchOf } from './hostnames.ts';
 import { matchKey, pathKey } from './match-claims.ts';
 import { matchesOf, type RouteObject } from './matches.ts';
@@ -30,6 +31,7 @@ export interface HostVerdict {
   /** Null if the hostname is not served. */
   readonly share: HostShare | null;
   readonly diagnostics: readonly Diagnostic[];
+  readonly bypasses?: readonly Bypass[];
 }
 
 interface Hosted {
@@ -54,8 +56,8 @@ export function hostVerdict(read: Reader, hosted: Hosted): HostVerdict {
     return { share: alone, diagnostics: [diagnostic('HostConflict', hosted.origin, fieldOf(hosted), message)] };
   }
   if (read.get(ingressPortCell, listener.scheme) !== listener.unit) return { share: alone, diagnostics: [] };
-  const { diagnostics, ...share } = amongIngresses(read, hosted);
-  return { share: { except, ...share }, diagnostics };
+  const { yielding, closed, ...found } = amongIngresses(read, hosted);
+  return { share: { except, yielding, closed }, ...found };
 }
 
 function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
@@ -76,12 +78,13 @@ function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
   return hostRefusal(read, { object: origin, createdAt: route.createdAt }, match, fieldOf(hosted));
 }
 
-function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'> & Pick<HostVerdict, 'diagnostics'> {
+function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'> & Omit<HostVerdict, 'share'> {
   const { route, origin, hostname } = hosted;
   const order = seniority(origin, route.createdAt);
   const taken = new Map<string, string>();
   let guard: string | null = null;
-  for (const [member, { id, places, nginx }] of servedMembers(read, hostname === '' ? anyHost : hostname)) {
+  const members = [...servedMembers(read, hostname === '' ? anyHost : hostname)];
+  for (const [member, { id, places, nginx }] of members) {
     const other = memberOrigin(id);
     const isOlder = seniority(other, member.slice(0, member.indexOf(' '))) < order;
     // A younger Ingress of another namespace must not be able to close the route.
@@ -105,7 +108,13 @@ function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'>
     const message = `${memberTitle(guard)} protects all of ${textOf(hostname)} with annotations that only apply to Ingresses, so this route answers 503; use another hostname`;
     diagnostics.push(diagnostic('ForeignProtection', origin, fieldOf(hosted), message));
   }
-  return { yielding, closed: guard !== null, diagnostics };
+  const claims = members.map(([, claim]) => claim);
+  const bypasses = guard === null ? bypassesOf(route, claims, yielding) : [];
+  for (const { field, ingress, path } of bypasses) {
+    const message = `Ingress ${ingress} restricts access to ${path} of ${textOf(hostname)}, but not for the requests that this match takes from it; unless they are public, add an \`ExtensionRef\` to a Pipeline that checks them`;
+    diagnostics.push(diagnostic('ProtectionBypassed', origin, field, message));
+  }
+  return { yielding, closed: guard !== null, diagnostics, bypasses };
 }
 
 function fieldOf({ route, hostname }: Hosted): string {

@@ -91,6 +91,56 @@ describe('a route', () => {
   });
 });
 
+describe('a route on the host of an Ingress with an address list', () => {
+  const guarded = ingress('a', { 'nginx.ingress.kubernetes.io/whitelist-source-range': '10.0.0.0/8' });
+  const warnings = (...others: RawObject[]): string[] => {
+    const { problems } = outcome([guarded, ...others]);
+    const all = [...problems('HTTPRoute/default/r'), ...problems('Ingress/default/a')];
+    return all.filter((problem) => problem.startsWith('ProtectionBypassed'));
+  };
+  const onBoth = ['ProtectionBypassed spec.rules[0].matches[0]', 'ProtectionBypassed spec.rules'];
+  const backendRefs = [{ name: 's', port: 80 }];
+  const below = [{ path: { value: '/a/b' } }];
+
+  it.each([
+    { value: '/a/b' },
+    { type: 'Exact', value: '/a' },
+    { type: 'RegularExpression', value: '/a/[0-9]+' },
+    { type: 'RegularExpression', value: '.*' },
+  ])('warns on both objects if it takes $type $value', (path) => {
+    expect(warnings(route('r', [path]))).toEqual(onBoth);
+  });
+
+  it('warns if it has the same path with a condition', () => {
+    const rules = [{ matches: [{ path: a, method: 'POST' }], backendRefs }];
+    expect(warnings(route('r', [], { rules }))).toEqual(onBoth);
+  });
+
+  it('warns if it has the hostname from its listener', () => {
+    const named = [{ ...listeners[0], hostname: 'a.io' }];
+    const gateway = rawObject('Gateway', 'named', { gatewayClassName: 'easegress', listeners: named });
+    const hostless = route('r', [{ value: '/a/b' }], { hostnames: [], parentRefs: [{ name: 'named' }] });
+    expect(warnings(gateway, hostless)).toEqual(onBoth);
+  });
+
+  it.each([a, { value: '/' }, { value: '/ab' }, { type: 'RegularExpression', value: '/b/.*' }])(
+    'does not warn for $type $value, which takes nothing from it',
+    (path) => {
+      expect(warnings(route('r', [path]))).toEqual([]);
+    },
+  );
+
+  it('does not warn for a rule with a Pipeline or without a backend', () => {
+    const extensionRef = { group: 'easegress.megaease.com', kind: 'Pipeline', name: 'login' };
+    const rules = [
+      { matches: below, filters: [{ type: 'ExtensionRef', extensionRef }], backendRefs },
+      { matches: below, backendRefs: [extensionRef] },
+      { matches: below, filters: [{ type: 'RequestRedirect', requestRedirect: { scheme: 'https' } }] },
+    ];
+    expect(warnings(route('r', [], { rules }))).toEqual([]);
+  });
+});
+
 describe('with strict tenancy', () => {
   it('a host belongs to the namespace of its first route', () => {
     const others = [route('b', [{ value: '/b' }], {}, 'other'), ingress('c', {}, 'other')];

@@ -7,8 +7,10 @@ import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent, RuleContent } from '#proxy/contract/units.ts';
 import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
 import { withoutFailedKeys } from '#operator/resources/nginx-annotations.ts';
+import { refusesRequests } from './nginx-claims.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import { closedOwners } from './closed.ts';
+import { bypassFindings } from '../gateway/ingress-findings.ts';
 import { routeBefore } from '../gateway/match-claims.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { serverBefore } from '../hosts.ts';
@@ -108,6 +110,8 @@ function compileIngress(
     rules.push(...ruleUnits(read, parsed, { host, share, ...made }));
     diagnostics.push(...conflicts(parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
     diagnostics.push(...routeFindings(read, parsed, host, kept));
+    if (spec.nginx !== null && refusesRequests(spec.nginx))
+      diagnostics.push(...bypassFindings(read, source.origin, host));
   }
   if (served === 0 && winners.size > 0) diagnostics.push(allTaken(parsed, [...winners]));
   diagnostics.push(...portFindings(read, parsed, spec), ...tlsFindings(read, parsed, spec), ...backends.diagnostics);

@@ -1,7 +1,7 @@
 // The part of an Ingress's claim on a host that comes from annotations of ingress-nginx.
 
 import type { Annotations } from '#operator/nginx/keys.ts';
-import type { Route } from '#operator/nginx/route.ts';
+import { restricts, type Route } from '#operator/nginx/route.ts';
 import { reroutes } from '#operator/nginx/snippets/model.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import type { IngressPath } from '#operator/resources/ingress.ts';
@@ -17,6 +17,8 @@ export interface ClaimedSetting {
 export interface NginxClaim {
   readonly regexp: boolean;
   readonly needsAnnotations: boolean;
+  /** See refusesRequests(). */
+  readonly restricts: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
   readonly reroutes: boolean;
   /** Whether it has `proxy-ssl-secret`, or uses TLS to its backends without. */
@@ -35,6 +37,7 @@ export function nginxClaim(
   return {
     regexp: paths.some(({ path }) => isRegexp(route, path)),
     needsAnnotations: needsAnnotations(translation),
+    restricts: refusesRequests(translation),
     reroutes: reroutes(route.snippets),
     backendTls: backendTlsOf(translation),
     aliases: www === null ? route.aliases : [...route.aliases, www],
@@ -44,6 +47,11 @@ export function nginxClaim(
       protects,
     })),
   };
+}
+
+/** It restricts access, or is closed because a restriction is invalid. */
+export function refusesRequests({ closed, route }: Translation): boolean {
+  return closed || restricts(route);
 }
 
 function backendTlsOf({ route, stated, isNginxClass }: Translation): NginxClaim['backendTls'] {

@@ -49,4 +49,11 @@ export const gatewayDiagnostics = {
     cause: 'The route has no parent, its Gateway does not exist, or the listeners that accept it have errors.',
     remedy: 'Create or correct the Gateway, or name another one in `parentRefs`.',
   },
+  ProtectionBypassed: {
+    severity: 'warning',
+    title: 'Route takes requests from a protected Ingress',
+    cause:
+      'A route wins a path that an Ingress would check with a login, an address list or a limit. Annotations do not apply to routes.',
+    remedy: 'Unless the path is public, give the rule an `ExtensionRef` to a Pipeline with the same checks.',
+  },
 } as const;
