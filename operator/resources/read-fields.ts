@@ -91,7 +91,7 @@ function issueFinding(root: z.ZodType, value: unknown, issue: Issue, at: FieldPa
   if (issue.code === 'too_big' && typeof place.value === 'string') {
     return say(`has ${place.value.length} characters`, `at most ${issue.maximum}`);
   }
-  return say(shown, expectedForm(place.schema) + quotesHint(place) + enumHint(place));
+  return say(shown, expectedForm(place.schema) + quotesHint(place) + bracketsHint(place) + enumHint(place));
 }
 
 /** The last name in the path, with its index: `paths[2]`. */
@@ -172,7 +172,9 @@ function expectedForm(schema: z.ZodType): string {
   }
   if (bare instanceof z.ZodBoolean) return '`true` or `false`';
   if (bare instanceof z.ZodEnum) return `one of ${quoted(activeOptions(schema, bare))}`;
-  if (bare instanceof z.ZodLiteral) return quoted([...bare.values].map(String));
+  if (bare instanceof z.ZodLiteral) {
+    return `${bare.values.size > 1 ? 'one of ' : ''}${quoted([...bare.values].map(String))}`;
+  }
   if (bare instanceof z.ZodArray) return 'a list';
   if (bare instanceof z.ZodObject) return mappingForm(bare);
   if (bare instanceof z.ZodRecord || bare instanceof z.ZodDiscriminatedUnion) return 'a mapping';
@@ -196,9 +198,17 @@ function quotesHint({ schema, value }: Located): string {
     return '; put it in quotes';
   }
   if (typeof value !== 'string') return '';
+  if (bare instanceof z.ZodLiteral) return bare.values.has(Number(value)) ? '; remove the quotes' : '';
   const meant =
     bare instanceof z.ZodNumber ? /^-?\d+(?:\.\d+)?$/ : bare instanceof z.ZodBoolean ? /^(?:true|false)$/ : null;
   return meant?.test(value) === true ? '; remove the quotes' : '';
+}
+
+/** For a single value that would be a valid entry. */
+function bracketsHint({ schema, value }: Located): string {
+  const shape = shapeOf(schema);
+  if (shape.type !== 'list' || (typeof value !== 'string' && typeof value !== 'number')) return '';
+  return shape.item.safeParse(value).success ? '; put it in square brackets' : '';
 }
 
 function enumHint(place: Located): string {

@@ -28,6 +28,7 @@ import {
 } from './http-server.ts';
 import { refusals, type Refusals } from './http-server-places.ts';
 import { readCertificates, type CertificateReading } from './read-certificates.ts';
+import { addressFindings } from './listen-address.ts';
 import { patternInServer } from './literal-pattern.ts';
 import type { Reading } from './read-pipeline.ts';
 import { regexpFault } from './regexp-bounds.ts';
@@ -67,6 +68,7 @@ export function readHttpServer(
       ...first.findings,
       ...tls.findings,
       ...crossed,
+      ...addressFindings(fields.address),
       ...literalFindings(fields),
       ...accessLogFindings(fields),
     ],

@@ -2,6 +2,7 @@
 // the previous one.
 
 import { isError, type Finding } from './finding.ts';
+import { addressFindings } from './listen-address.ts';
 import { mqttProxySchema, type MqttProxyFields, type MqttProxySpec } from './mqtt-proxy.ts';
 import { type CertificateReading, readCertificates } from './read-certificates.ts';
 import { readFields } from './read-fields.ts';
@@ -15,7 +16,7 @@ export function readMqttProxy(raw: Readonly<Record<string, unknown>>): Reading<M
   const { certificates, unusable, clientCa, clientCrl, refused, findings: ofTls } = tlsOf(fields);
   if (refused) return { value: null, findings: [...first, ...ofTls] };
   const value = { ...fields, certificates, unusableCertificates: unusable, clientCa, clientCrl };
-  return { value, findings: [...first, ...ofTls, ...warnings(value, raw)] };
+  return { value, findings: [...first, ...ofTls, ...addressFindings(fields.address), ...warnings(value, raw)] };
 }
 
 function portFaults(fields: MqttProxyFields, raw: Readonly<Record<string, unknown>>): Finding[] {

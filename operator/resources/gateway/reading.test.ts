@@ -56,6 +56,18 @@ describe('a route', () => {
   });
 
   it.each([
+    [{ timeouts: { request: 10 } }, '`request` is 10; expected a duration such as `500ms`, `30s` or `1m30s`'],
+    [
+      { filters: [{ type: 'RequestRedirect', requestRedirect: { statusCode: '301' } }] },
+      '`statusCode` is "301"; expected one of `301`, `302`, `303`, `307`, `308`; remove the quotes',
+    ],
+    [{ retry: { codes: 503 } }, '`codes` is 503; expected a list; put it in square brackets'],
+    [{ retry: { codes: 'all' } }, '`codes` is "all"; expected a list'],
+  ])('says how to correct %j', (rule, message) => {
+    expect(readHttpRoute({ rules: [rule] }).findings).toMatchObject([{ message }]);
+  });
+
+  it.each([
     [{ matches: [{ cookies: [] }] }],
     [{ matches: [{ path: { type: 'Prefix' } }] }],
     [{ match: matches }],

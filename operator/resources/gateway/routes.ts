@@ -36,7 +36,8 @@ const grpcMatchSchema = z.strictObject({
 /** The format of GEP-2257, a subset of Go's. */
 const duration = z
   .string()
-  .refine((text) => /^(?:\d{1,5}(?:h|ms|m|s)){1,4}$/.test(text), 'a duration such as `500ms`, `30s` or `1m30s`');
+  .refine((text) => /^(?:\d{1,5}(?:h|ms|m|s)){1,4}$/.test(text), 'a duration such as `500ms`, `30s` or `1m30s`')
+  .meta({ format: 'duration' });
 
 const sessionPersistence = z.looseObject({}).optional().meta({ inactive: true });
 
