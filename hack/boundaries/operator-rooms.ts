@@ -18,7 +18,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/resources/function/code.ts': { rooms: ['proxy/primitives'], packages: ['@babel/parser', 'lru-cache'] },
   'operator/kubernetes': { rooms: ['operator/resources', 'proxy/process', ...contract] },
   'operator/kubernetes/kubeconfig.ts': {
-    rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts'],
+    rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts', 'proxy/primitives'],
   },
   'operator/sources': { rooms: ['operator/resources', ...contract] },
   'operator/sources/kubernetes.ts': {
@@ -245,7 +245,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     packages: ['zod'],
   },
   'operator/publish/identity/signed-token.ts': {
-    rooms: ['operator/publish/identity', 'operator/kubernetes'],
+    rooms: ['operator/publish/identity', 'operator/kubernetes', 'proxy/primitives'],
     packages: ['jose'],
   },
   // The console's page runs in a browser. It knows the operator only by the types of the console's API.

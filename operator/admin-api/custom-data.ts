@@ -2,9 +2,10 @@
 // passwords is in the Secret of that name instead. The key `_kinds` of the ConfigMap has the definitions of the kinds.
 
 import { z } from 'zod';
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readYaml, writeYaml } from '#operator/sources/yaml.ts';
-import { isMapping, storedForm } from './forms.ts';
+import { storedForm } from './forms.ts';
 import { save, sentIn, type ObjectKit } from './objects.ts';
 import { ApiError } from './route.ts';
 

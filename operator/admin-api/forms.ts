@@ -1,13 +1,12 @@
 // How the admin API shows objects, and how it takes them back. Secrets are shown as `<redacted>`. An object that comes back
 // with that text keeps the stored secret, so that scripts can read, change and write it.
 
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
 import { redactedText } from '#proxy/primitives/redact.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export function isOwnKind(kind: string): boolean {
   return resourceKindsByName.get(kind)?.group === ownGroup;
@@ -109,8 +108,4 @@ function counterpart(
   const equal = shown.flatMap((other, at) => (sameValue(other, item) ? [at] : []));
   if (equal.length === 1) return equal[0] ?? -1;
   return sent.length === shown.length ? index : -1;
-}
-
-export function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,10 +1,10 @@
 // Edits the text of a manifest file: adds, replaces or removes one document. The other documents keep their text and
 // comments.
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
 import { documentTexts, readYaml } from '#operator/sources/yaml.ts';
-import { isMapping } from './forms.ts';
 import { ApiError } from './route.ts';
 
 export function withDocumentAdded(text: string, document: string): string {

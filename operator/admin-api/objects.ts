@@ -1,5 +1,6 @@
 // The objects behind the admin API: selecting them as Easegress's routes do, and validating what a client sends.
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { errorsOf } from '#operator/admission/edit-judge.ts';
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { resourceKinds } from '#operator/resources/index.ts';
@@ -11,7 +12,7 @@ import { documentTexts, readYaml, writeYaml } from '#operator/sources/yaml.ts';
 import type { Store } from '#operator/store/store.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { placeOf, type ManifestFolder } from './folder.ts';
-import { isMapping, isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
+import { isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
 import { ApiError, type Call } from './route.ts';
 
 export interface ObjectKit {

@@ -21,6 +21,7 @@ import { readDocument } from '#operator/sources/documents.ts';
 import { aboutReferences } from '#operator/status/conditions.ts';
 import { visible } from '#operator/status/print.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { missingReferences } from './missing-references.ts';
 import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
@@ -43,8 +44,6 @@ export interface JudgeKit {
   /** Whether to report unresolved references. An untrusted caller could use them to learn which objects exist. */
   readonly tellsNames: boolean;
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   const { operation, subResource, object, oldObject } = request;
@@ -187,8 +186,4 @@ const mostHosts = 8;
 function causeOf({ code, object, path, message }: Diagnostic): Cause {
   const { kind, namespace, name } = object;
   return { field: path, message: visible(`${kind} ${namespace}/${name}: ${message}`), reason: code };
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

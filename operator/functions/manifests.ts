@@ -2,12 +2,11 @@
 // nothing else of a FunctionSpec can reach a Pod.
 
 import { durationMs } from '#proxy/primitives/duration.ts';
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { functionLabel } from '#operator/resources/function/revision.ts';
 import type { FunctionSpec } from '#operator/resources/function/spec.ts';
 import type { FunctionTemplate } from '#operator/resources/function/template.ts';
 import { revisionLabel, type WorkloadKind } from './read-workload.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export interface Manifest {
   readonly kind: WorkloadKind;

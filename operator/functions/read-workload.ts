@@ -1,6 +1,7 @@
 // What is kept of the Deployments, Services, autoscalers, Pods and Knative Services of functions: whose they are, and in
 // few words why they are not ready.
 
+import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import type { ApiObject } from '#operator/kubernetes/watch-lines.ts';
 import { functionLabel } from '#operator/resources/function/revision.ts';
 import { functionKind } from '#operator/resources/function/spec.ts';
@@ -58,8 +59,6 @@ interface Health {
   /** What Knative says that it waits for. */
   readonly awaits: string;
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export function readWorkload(kind: WorkloadKind, object: ApiObject): Workload {
   const { metadata } = object;
@@ -152,11 +151,6 @@ function podProblem(status: Mapping): Problem | null {
 function conditionOf(status: Mapping, type: string): Problem & { readonly status: string } {
   const found = listOf(status['conditions']).find((each) => each['type'] === type) ?? {};
   return { status: textOf(found['status']), reason: textOf(found['reason']), message: textOf(found['message']) };
-}
-
-function mappingOf(value: unknown): Mapping {
-  // Any object can be read by field name.
-  return typeof value === 'object' && value !== null ? (value as Mapping) : {};
 }
 
 function listOf(value: unknown): readonly Mapping[] {

@@ -4,13 +4,12 @@
 
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { decodeText } from '#operator/sources/text.ts';
 import { readYaml } from '#operator/sources/yaml.ts';
 import { ClusterError, type Access, type Cluster } from './cluster.ts';
 import { clusterProxy } from './cluster-proxy.ts';
 import { execCredential, type ExecPlugin } from './exec-credential.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 interface Config {
   readonly clusters: Map<string, Mapping>;
@@ -235,8 +234,4 @@ function textsOf(value: unknown): string[] {
 
 function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

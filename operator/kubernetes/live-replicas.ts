@@ -1,5 +1,6 @@
 // Reads a Service's ready addresses once from its EndpointSlices, so that a replica knows the others.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import type { ApiClient } from './client.ts';
 
 export interface ReadyReplica {
@@ -38,8 +39,6 @@ export async function readyReplicas(
   }
   return [...ports.keys()].toSorted().map((host) => ({ host, port: ports.get(host) ?? null }));
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 function listOf(value: unknown, field: string): readonly Mapping[] {
   const list = typeof value === 'object' && value !== null ? (value as Mapping)[field] : undefined;

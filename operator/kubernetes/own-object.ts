@@ -1,6 +1,7 @@
 // One object that the operator creates, such as its CA's Secret. It is watched, and written so that only one of several
 // competing replicas succeeds. The caller decides what to write and when.
 
+import { mappingOf } from '#proxy/primitives/mapping.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { ApiError, type ApiClient } from './client.ts';
@@ -162,8 +163,4 @@ export class OwnObject implements Disposable {
   private changed(): void {
     for (const listener of this.listeners) listener();
   }
-}
-
-function mappingOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }

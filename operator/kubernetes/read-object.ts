@@ -1,14 +1,13 @@
 // What is kept of an object from the API server: what a stage reads, and nothing else. Memory is counted in objects,
 // and most of one is managedFields, the last-applied copy and status.
 
+import { isMapping, type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ApiObject } from './watch-lines.ts';
 
 /** Prefix of the field managers that apply status, one per class. */
 export const managerPrefix = 'easegress/';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export interface KeptObject {
   readonly raw: RawObject;
@@ -118,12 +117,4 @@ function statusManagers(managedFields: unknown): readonly string[] {
 
 function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
-}
-
-function mappingOf(value: unknown): Mapping {
-  return isMapping(value) ? value : {};
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

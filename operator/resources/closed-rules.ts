@@ -4,6 +4,7 @@
 
 import { regexpField } from '#proxy/primitives/fields.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { writtenOut } from '#proxy/primitives/regexp.ts';
 import { closes, type Finding } from './finding.ts';
 import { isHostText, mostHosts, mostRules, ruleSchema, type RuleSpec } from './http-server.ts';
@@ -12,7 +13,6 @@ import { regexpBounds } from './regexp-bounds.ts';
 /** Maximum size of the hosts in a rule, in bytes. */
 const longestRule = 500_000;
 
-type Mapping = Readonly<Record<string, unknown>>;
 type Host = RuleSpec['hosts'][number];
 
 /** Null if the rules are within the limits. */
@@ -116,8 +116,4 @@ function isStated(value: unknown): boolean {
 
 function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? (value as unknown[]) : [];
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -3,9 +3,9 @@
 
 import type { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { shapeOf } from '#proxy/primitives/shape.ts';
 
-type Mapping = Readonly<Record<string, unknown>>;
 type Fields = Readonly<Record<string, z.ZodType>>;
 
 /** Easegress allows these on filters as on objects, and its converters write them. They have no effect. */

@@ -1,6 +1,7 @@
 // The fields of an EndpointSlice that the operator uses: the endpoints of the Service that its label names.
 
 import { z } from 'zod';
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { ResourceKind } from './kind.ts';
 
 export const serviceNameLabel = 'kubernetes.io/service-name';
@@ -54,12 +55,8 @@ export const endpointSliceKind = {
 
 function trimmedEndpoints(endpoints: unknown): unknown {
   if (!Array.isArray(endpoints)) return [];
-  return endpoints.filter(isObject).map((endpoint) => {
+  return endpoints.filter(isMapping).map((endpoint) => {
     const { targetRef, hints: _hints, hostname: _host, deprecatedTopology: _old, ...kept } = endpoint;
-    return isObject(targetRef) ? { ...kept, targetRef: { kind: targetRef['kind'], name: targetRef['name'] } } : kept;
+    return isMapping(targetRef) ? { ...kept, targetRef: { kind: targetRef['kind'], name: targetRef['name'] } } : kept;
   });
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,7 +1,7 @@
 // Easegress's GRPCServer, read as the HTTPServer that does the same: HTTP/2 without TLS is served on every port, and the
 // method of a call is the path of its request.
 
-type Mapping = Readonly<Record<string, unknown>>;
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 
 /** Fields of Easegress that mean nothing here: idle connections are checked by the gateway's own rules. */
 const idle = [
@@ -41,8 +41,4 @@ function pathOf(method: unknown): unknown {
   const { method: path, methodPrefix: pathPrefix, methodRegexp: pathRegexp, ...rest } = method;
   const stated = Object.entries({ path, pathPrefix, pathRegexp }).filter(([, value]) => value !== undefined);
   return { ...rest, ...Object.fromEntries(stated) };
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,6 +1,7 @@
 // Validates the backend of an Ingress path: exactly one of `service` and `resource`, and a port with exactly one of `name`
 // and `number`. compile checks whether the Service exists.
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { FieldPath, Finding } from './finding.ts';
 import type { IngressBackend } from './ingress.ts';
 
@@ -31,8 +32,4 @@ export function toIngressBackend(value: unknown, at: FieldPath, findings: Findin
     return number <= 65_535 ? { kind: 'service', name: service['name'], port: number } : unreadable;
   }
   return typeof name === 'string' ? { kind: 'service', name: service['name'], port: name } : unreadable;
-}
-
-function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

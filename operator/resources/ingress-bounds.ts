@@ -2,6 +2,7 @@
 // all of its hosts answer 503, so that no other object gets their requests. Only hosts and paths are then read, so that it
 // costs no more than the largest valid Ingress.
 
+import { mappingOf } from '#proxy/primitives/mapping.ts';
 import { closes, type Finding } from './finding.ts';
 
 export const ingressBounds = { rules: 1000, paths: 2000, tls: 1000, tlsHosts: 2000 };
@@ -46,10 +47,4 @@ function countOf(list: unknown, membersOf: (entry: unknown) => readonly unknown[
 
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? (value as unknown[]) : [];
-}
-
-export function mappingOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as Readonly<Record<string, unknown>>)
-    : {};
 }

@@ -2,6 +2,7 @@
 // fields that are not supported yet, and removes unknown and empty fields. read-fields.ts checks the types.
 
 import type { z } from 'zod';
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/primitives/shape.ts';
 import { formatPath, type FieldPath, type Finding } from './finding.ts';
@@ -224,8 +225,4 @@ function fieldsCalled(root: z.ZodType, name: string): readonly Elsewhere[] {
     elsewhereBySchema.set(root, fields);
   }
   return fields.get(name.toLowerCase()) ?? [];
-}
-
-function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -4,6 +4,7 @@
 import { addAll } from '#proxy/primitives/add-all.ts';
 import { decodeEscapes } from '#proxy/primitives/decoded-path.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
+import { mappingOf as mapping } from '#proxy/primitives/mapping.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import { toIngressBackend } from './ingress-backend.ts';
@@ -14,7 +15,7 @@ import {
   readIngressAnnotations,
   type AnnotationReading,
 } from './ingress-annotations.ts';
-import { ingressFaults, listOf as list, mappingOf as mapping, pathsOfRule } from './ingress-bounds.ts';
+import { ingressFaults, listOf as list, pathsOfRule } from './ingress-bounds.ts';
 import {
   type ClosedHost,
   ingressSchema,

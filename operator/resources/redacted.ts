@@ -5,6 +5,7 @@
 import { unitKinds, type AnyUnit } from '#proxy/contract/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { z } from 'zod';
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { redact, redactedText, shownHash, withoutSecrets } from '#proxy/primitives/redact.ts';
 import { shapeOf } from '#proxy/primitives/shape.ts';
 import { resourceKindsByName } from './index.ts';
@@ -81,10 +82,6 @@ function hideFilter(entry: unknown): unknown {
   return Object.fromEntries(
     Object.entries(entry).map(([key, member]) => [key, filterFields.has(key) ? member : redactedText]),
   );
-}
-
-function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** The fields of a filter are next to `kind` in objects, and in `spec` in units. */

@@ -2,12 +2,11 @@
 // takes a fraction of a millisecond, and memory in each thread of all proxies, so an object with very many would delay all
 // other changes. An object that exceeds a limit is refused before any expression is compiled.
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { writtenOut } from '#proxy/primitives/regexp.ts';
 import type { Finding } from './finding.ts';
 
 export const regexpBounds = { count: 1000, size: 50_000 };
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 /** Names of fields with a regular expression, in all kinds. */
 const fields: ReadonlySet<string> = new Set(['pathRegexp', 'hostRegexp', 'regexp', 'regex']);
@@ -39,8 +38,4 @@ function add(value: unknown, sum: { count: number; size: number }): void {
       sum.size += writtenOut(member);
     }
   }
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

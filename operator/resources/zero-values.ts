@@ -3,9 +3,8 @@
 
 import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { absenceOf, metaOf, shapeOf, unwrap } from '#proxy/primitives/shape.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export function withoutZeroValues(schema: z.ZodType, value: Mapping): Mapping {
   const fields = fieldsOf(schema, value);
@@ -46,8 +45,4 @@ function cleaned(schema: z.ZodType, value: unknown): unknown {
 
 function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

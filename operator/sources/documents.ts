@@ -8,6 +8,7 @@
 // Only what is needed to name the object is judged here; fields are judged when it is parsed.
 
 import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf } from '#proxy/primitives/shape.ts';
@@ -36,8 +37,6 @@ export interface DocumentReading {
   readonly objects: readonly RawObject[];
   readonly findings: readonly DocumentFinding[];
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 const statedKinds = [
   ...new Set(resourceKinds.flatMap(({ kind, apiKind, label }) => (label === undefined ? [apiKind ?? kind] : []))),
@@ -299,8 +298,4 @@ function textOf(value: unknown): string {
 function nameOfType(value: unknown): string {
   if (value === null) return 'empty';
   return Array.isArray(value) ? 'a list' : `a ${typeof value}`;
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -5,6 +5,7 @@
 //     ada: {plan: gold}          or, as Easegress lists them,          - name: ada
 //     bob: {plan: free}                                                  plan: gold
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { ValueSource } from '#proxy/primitives/sourced-text.ts';
 import { lineOfEntry, parseYaml } from '#proxy/template/yaml.ts';
 import { Fault } from '#proxy/template/errors.ts';
@@ -59,17 +60,17 @@ function likelyCause(text: string): string {
 function entriesOf(text: string): ReadonlyMap<string, Entry> {
   const data = parseYaml(text, { asTexts: true });
   if (data === null) return new Map();
-  if (!Array.isArray(data) && !isMap(data)) {
+  if (!Array.isArray(data) && !isMapping(data)) {
     throw new CustomDataError('is neither a map nor a list; write one entry per line, as in `ada: {plan: gold}`');
   }
-  if (isMap(data) && data['kind'] === 'CustomData') {
+  if (isMapping(data) && data['kind'] === 'CustomData') {
     throw new CustomDataError('is a change request for Easegress; keep only the entries below its `list`');
   }
   const entries = new Map<string, Entry>();
   for (const [key, fields] of Array.isArray(data) ? (data as unknown[]).entries() : Object.entries(data)) {
     const name = typeof key === 'string' ? key : listedName(fields);
     if (typeof name !== 'string') throw new CustomDataError(`has an entry without \`name\` ${placeOf(text, key)}`);
-    if (!isMap(fields)) throw new CustomDataError(`has an entry ${placeOf(text, key)} that is not a map`);
+    if (!isMapping(fields)) throw new CustomDataError(`has an entry ${placeOf(text, key)} that is not a map`);
     entries.set(name, textsOf(fields));
   }
   return entries;
@@ -88,15 +89,11 @@ function placeOf(text: string, key: string | number): string {
 }
 
 function listedName(fields: unknown): unknown {
-  return isMap(fields) ? (fields['name'] ?? fields['key']) : undefined;
+  return isMapping(fields) ? (fields['name'] ?? fields['key']) : undefined;
 }
 
 function textsOf(fields: Readonly<Record<string, unknown>>): Entry {
   return Object.fromEntries(
     Object.entries(fields).filter((field): field is [string, string] => typeof field[1] === 'string'),
   );
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -4,6 +4,7 @@
 // point to `jose`.
 
 import { createLocalJWKSet, errors, jwtVerify, type JSONWebKeySet } from 'jose';
+import { mappingOf } from '#proxy/primitives/mapping.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { readClaims, type TokenClaims } from './token-claims.ts';
 import type { TokenCheck } from './token-owner.ts';
@@ -117,10 +118,6 @@ async function podIsThere(client: ApiClient, claims: TokenClaims, now: () => num
   if (!Number.isNaN(going) && going + leewayMs < now()) return false;
   const spec = mappingOf(mappingOf(answer)['spec']);
   return metadata['uid'] === podUid && textOf(spec, 'serviceAccountName') === serviceAccount;
-}
-
-function mappingOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
 function textOf(value: unknown, key: string): string {

@@ -1,6 +1,8 @@
 // The claims of a ServiceAccount token. They are never trusted on their own: they serve to skip pointless reviews and
 // to read the expiry of a verified token.
 
+import { mappingOf } from '#proxy/primitives/mapping.ts';
+
 export interface TokenClaims {
   readonly audiences: readonly string[];
   readonly namespace: string;
@@ -45,10 +47,6 @@ export function readClaims(payload: unknown): TokenClaims | null {
   const { namespace, serviceAccount } = read;
   if (namespace === '' || serviceAccount === '' || read.pod === '' || read.podUid === '') return null;
   return claims['sub'] === `system:serviceaccount:${namespace}:${serviceAccount}` ? read : null;
-}
-
-function mappingOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
 function textOf(value: unknown): string {

@@ -1,5 +1,6 @@
 // Identifies a token's owner with a TokenReview. Only the API server's response counts, not the token's own claims.
 
+import { mappingOf } from '#proxy/primitives/mapping.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { TokenCheck, TokenOwner } from './token-owner.ts';
 
@@ -41,10 +42,6 @@ export function ownerIn(answer: unknown, audience: string): TokenOwner | null {
 
 function onlyOne(value: unknown): string {
   return Array.isArray(value) && value.length === 1 ? textOf(value[0]) : '';
-}
-
-function mappingOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
 function textOf(value: unknown): string {

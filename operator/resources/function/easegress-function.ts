@@ -1,9 +1,8 @@
 // Functions of Easegress's FaaSController. Their fields have other names and forms in a FunctionSpec, so messages say what to
 // write instead.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import type { Finding } from '../finding.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 const counterparts: ReadonlyMap<string, string> = new Map([
   ['autoScaleType', 'scale.metric'],

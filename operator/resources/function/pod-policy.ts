@@ -2,7 +2,7 @@
 // must not reach the node or another identity through it. Only what is listed here is allowed: a field that Kubernetes
 // adds later is refused until someone has judged it.
 
-type Mapping = Readonly<Record<string, unknown>>;
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 
 export interface PodFields {
   readonly serviceAccountName?: string | undefined;

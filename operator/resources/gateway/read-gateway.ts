@@ -1,6 +1,7 @@
 // Reads Gateways and BackendTLSPolicies. An invalid one stays known: a Gateway to get its status, and a policy so that its
 // Services are not reached without TLS.
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { RawObject } from '../object.ts';
 import type { Reading } from '../read-pipeline.ts';
 import { backendTlsPolicySchema, type BackendTlsPolicySpec, policyTargetSchema } from './backend-tls-policy.ts';
@@ -43,8 +44,4 @@ function withCurrentNames({ spec, namespace }: Pick<RawObject, 'spec' | 'namespa
   // A policy has never applied to another namespace. With a kind that is no Service, it gets a finding and closes nothing.
   const targetRefs = [stated === namespace ? target : { ...target, kind: `Service in namespace ${String(stated)}` }];
   return { ...rest, targetRefs, validation: Object.fromEntries(validation) };
-}
-
-function isMapping(value: unknown): value is RawObject['spec'] {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

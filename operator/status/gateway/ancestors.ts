@@ -1,9 +1,10 @@
 // Finds the ancestors of each BackendTLSPolicy: our Gateways that accept a route to one of the Services that it targets.
 // Links are counted, so a change costs one route, however many routes use the same Service.
 
+import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import type { RouteFacts } from '#operator/compile/gateway-facts.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { gatewayGroup, listOf, type Mapping, mappingOf } from './values.ts';
+import { gatewayGroup, listOf } from './values.ts';
 
 /** Both are `namespace/name`. */
 type Link = readonly [service: string, gateway: string];

@@ -8,10 +8,11 @@
 // The API server merges `conditions` by type and `listeners` by name, so only ours are sent. It replaces `parents` and
 // `ancestors` as a whole, so the entries of other controllers are sent back unchanged.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
 import type { EntryStatus, GatewayDetails } from './describe.ts';
-import { gatewayGroup, listOf, type Mapping } from './values.ts';
+import { gatewayGroup, listOf } from './values.ts';
 
 export interface Stored {
   readonly present: Mapping;

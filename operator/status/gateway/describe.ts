@@ -1,6 +1,7 @@
 // Turns the facts about an object of the Gateway API into its conditions. Pure. Each object also gets a summary in the
 // form of our own kinds, which the terminal, `top` and the console show.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import type {
   ClassFacts,
   Fault,
@@ -17,8 +18,6 @@ import {
   programmed,
 } from '#operator/status/conditions.ts';
 import type { WantedUnits } from '#operator/status/unit-index.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export type GatewayApiStatus =
   | { readonly kind: 'class'; readonly ownAddresses: boolean }

@@ -1,6 +1,6 @@
 // Reads the parts of unvalidated objects that status needs: references in a spec, and a stored status.
 
-export type Mapping = Readonly<Record<string, unknown>>;
+import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 
 export const gatewayGroup = 'gateway.networking.k8s.io';
 
@@ -12,11 +12,6 @@ export const gatewayApiKinds: ReadonlySet<string> = new Set([
   'GRPCRoute',
   'BackendTLSPolicy',
 ]);
-
-export function mappingOf(value: unknown): Mapping {
-  // Any object that JSON or YAML yields is a mapping.
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Mapping) : {};
-}
 
 /** Items keep their positions. */
 export function listOf(value: unknown): readonly Mapping[] {

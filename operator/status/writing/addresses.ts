@@ -2,10 +2,9 @@
 // server rejects a status that mixes them up. Sorted and deduplicated, so that equal sets give equal lists.
 
 import { isIP } from 'node:net';
+import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 
 export type PublishedAddress = { readonly ip: string } | { readonly hostname: string };
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 /** What is neither an address nor a DNS name is left out. */
 export function publishedAddresses(texts: Iterable<string>): readonly PublishedAddress[] {
@@ -49,8 +48,4 @@ export function serviceAddresses(service: Mapping): readonly PublishedAddress[] 
 
 function textsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((each) => typeof each === 'string' && each !== '') : [];
-}
-
-function mappingOf(value: unknown): Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Mapping) : {};
 }

@@ -1,10 +1,11 @@
 // Reads which release of the Gateway API the installed CRDs come from, for the condition SupportedVersion of our classes.
 // Only the leader reads, and only their metadata. CRDs of any release are served as far as their fields are known.
 
+import { mappingOf } from '#proxy/primitives/mapping.ts';
 import type { Fault } from '#operator/compile/gateway-facts.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
-import { gatewayApiKinds, gatewayGroup, mappingOf } from '#operator/status/gateway/values.ts';
+import { gatewayApiKinds, gatewayGroup } from '#operator/status/gateway/values.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 

@@ -4,6 +4,7 @@
 import { ApiError } from '#operator/kubernetes/client.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 
 /** An Event's content, without its time. */
 export interface Told {
@@ -14,8 +15,6 @@ export interface Told {
   /** Default: Warning. */
   readonly type?: 'Normal';
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export const eventPrefix = 'Event/';
 /** Bytes; the API server takes 1024. */

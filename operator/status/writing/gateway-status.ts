@@ -2,6 +2,7 @@
 // status-attempts.ts does the waiting and the writing.
 
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import type { Fault } from '#operator/compile/gateway-facts.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -15,7 +16,7 @@ import {
 } from '#operator/status/gateway/body.ts';
 import { type GatewayDetails, unless } from '#operator/status/gateway/describe.ts';
 import { supportedFeatures } from '#operator/status/gateway/features.ts';
-import { listOf, type Mapping } from '#operator/status/gateway/values.ts';
+import { listOf } from '#operator/status/gateway/values.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import type { PublishedAddress } from './addresses.ts';
 import type { BundleWatch } from './bundle-watch.ts';

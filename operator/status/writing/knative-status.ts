@@ -9,12 +9,11 @@
 
 import { z } from 'zod';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import type { KnativeGateway } from '#operator/knative/options.ts';
 import { aboutReferences, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import { aboutProxies } from './status-body.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 interface Verdict {
   readonly status: 'True' | 'False' | 'Unknown';

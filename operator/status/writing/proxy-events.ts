@@ -2,6 +2,7 @@
 // Repeats form a series: one Event with a count, updated at most every six minutes, as other cluster components do. The
 // Event belongs to the Pod, regardless of session or leader.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ApiError } from '#operator/kubernetes/client.ts';
 import type { Clock } from '#proxy/process/clock.ts';
@@ -33,8 +34,6 @@ interface Silence {
   /** The count stored in the API server; 0 = unknown. */
   count: number;
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export class ProxyEvents {
   private readonly options: ProxyEventOptions;

@@ -8,6 +8,7 @@
 // An address is given to an Ingress once its routes and endpoints are acknowledged, and then stays while it is ours. One
 // that is sound and has no routes, because it is a canary or others have its hosts, gets it too: who deploys waits for it.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { gatewayEndpoints, type KnativeGateway } from '#operator/knative/options.ts';
 import { objectPath } from '#operator/kubernetes/collection.ts';
@@ -93,8 +94,6 @@ interface Looked {
   readonly present: Observed;
   readonly track: Track;
 }
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 export class StatusAttempts {
   /** Ingresses that wait for their backends. */

@@ -10,14 +10,13 @@
 // releases still exist: every operator whose proxies have judged the object corrects them until they agree with its own.
 // An operator whose proxies have not does so only while no other class has judged the object as it is now.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
 import { programmedHolder } from '#operator/status/gateway/body.ts';
 import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
 import type { PublishedAddress } from './addresses.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 /** A condition as sent to the API server. */
 interface WrittenCondition extends Condition {

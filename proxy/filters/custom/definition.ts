@@ -1,6 +1,7 @@
 // Validates the default export of a module, and `spec` against the fields that it declares. Modules are not type-checked,
 // and may be JavaScript.
 
+import { isMapping } from '#proxy/primitives/mapping.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import type { Definition, Field, Filter, Values } from './public-types.ts';
 
@@ -16,8 +17,8 @@ const typeNames: Readonly<Record<Field['type'], string>> = {
 
 export function readDefinition(value: unknown): OwnDefinition {
   // A package that was compiled to CommonJS has its default export one level down.
-  const exported = isMap(value) && value['create'] === undefined ? value['default'] : value;
-  if (!isMap(exported) || typeof exported['create'] !== 'function')
+  const exported = isMapping(value) && value['create'] === undefined ? value['default'] : value;
+  if (!isMapping(exported) || typeof exported['create'] !== 'function')
     throw new Error(
       'the module has no filter as its default export; write `export default defineFilter({ create … })`',
     );
@@ -28,8 +29,8 @@ export function readDefinition(value: unknown): OwnDefinition {
     (event) => !/^[a-z0-9][a-z0-9_-]{0,63}$/.test(event),
   );
   if (wrong !== undefined) throw new Error(`${JSON.stringify(wrong)} in \`metrics\` must be lower case without spaces`);
-  for (const [name, field] of Object.entries(isMap(exported['spec']) ? exported['spec'] : {})) {
-    const type = isMap(field) ? field['type'] : undefined;
+  for (const [name, field] of Object.entries(isMapping(exported['spec']) ? exported['spec'] : {})) {
+    const type = isMapping(field) ? field['type'] : undefined;
     if (typeof type === 'string' && Object.hasOwn(typeNames, type)) continue;
     const known = Object.keys(typeNames).join(', ');
     throw new Error(`field \`${name}\` has the type ${JSON.stringify(type) ?? 'undefined'}; known are ${known}`);
@@ -38,7 +39,7 @@ export function readDefinition(value: unknown): OwnDefinition {
 }
 
 export function readFilter(created: unknown): Filter {
-  if (isMap(created) && typeof created['handle'] === 'function') return created as unknown as Filter;
+  if (isMapping(created) && typeof created['handle'] === 'function') return created as unknown as Filter;
   throw new Error('`create` returned no object with a function `handle`');
 }
 
@@ -66,11 +67,7 @@ export function readSpec(
 
 function isOfType(value: unknown, type: Field['type']): boolean {
   if (type === 'string[]') return isTexts(value);
-  return type === 'object' ? isMap(value) : typeof value === type;
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return type === 'object' ? isMapping(value) : typeof value === type;
 }
 
 function isTexts(value: unknown): value is readonly string[] {

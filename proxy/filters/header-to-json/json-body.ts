@@ -2,6 +2,7 @@
 // everything else stays as the client wrote it, including numbers that do not fit a double, such as 64-bit IDs.
 
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { isMapping } from '#proxy/primitives/mapping.ts';
 
 /** An array of many small objects grows by the members for each of them. */
 const maxResult = 2 * maxWholeBody;
@@ -46,12 +47,8 @@ function checkedText(data: Buffer): string {
   } catch (error) {
     throw new JsonBodyError(400, 'the request body is not JSON', { cause: error });
   }
-  if (isObject(value) || (Array.isArray(value) && value.every(isObject))) return text;
+  if (isMapping(value) || (Array.isArray(value) && value.every(isMapping))) return text;
   throw new JsonBodyError(400, 'the request body is neither a JSON object nor an array of objects');
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Reads the members of an object from `start` on; `end` is behind its brace. */
