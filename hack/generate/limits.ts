@@ -35,7 +35,7 @@ import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
-import { ingressBounds } from '#operator/resources/ingress-bounds.ts';
+import { ingressBounds } from '#operator/resources/ingress/bounds.ts';
 import { regexpBounds } from '#operator/resources/regexp-bounds.ts';
 import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';

@@ -7,7 +7,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
 import { classNameOf, defaultClassName, hasClass, isOfClass } from '#operator/resources/class-name.ts';
-import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
+import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
 import { withoutEffect } from '#operator/resources/finding.ts';
 import { isMisspelt } from '#operator/resources/inspect.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';

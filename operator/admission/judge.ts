@@ -11,11 +11,11 @@
 import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
 import { isNginxClass, noNginxClass } from '#operator/nginx/options.ts';
 import { isOfClass } from '#operator/resources/class-name.ts';
-import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
+import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
 import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
-import { hasNginxClass } from '#operator/resources/nginx-class.ts';
+import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
 import { aboutReferences } from '#operator/status/conditions.ts';

@@ -4,10 +4,10 @@
 import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { classNameOf, defaultClassName, hasClass } from '#operator/resources/class-name.ts';
-import { legacyClassAnnotation } from '#operator/resources/ingress-annotations.ts';
-import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
+import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
+import { defaultClassAnnotation } from '#operator/resources/ingress/class.ts';
 import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
-import { hasNginxClass } from '#operator/resources/nginx-class.ts';
+import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { whyNotOurGatewayApi } from './gateway-api-owners.ts';
 

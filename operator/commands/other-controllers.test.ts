@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readableAnnotations, readIngressAnnotations } from '#operator/resources/ingress-annotations.ts';
+import { readableAnnotations, readIngressAnnotations } from '#operator/resources/ingress/annotations.ts';
 import { explain } from '#proxy/data-plane/explain.ts';
 import { manifest } from '#test/support/manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';

@@ -10,7 +10,7 @@ import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
 import { defaultClassName, isOfClass } from '#operator/resources/class-name.ts';
 import { placementAnnotations } from '#operator/resources/gateway/placement.ts';
-import { readableAnnotations } from '#operator/resources/ingress-annotations.ts';
+import { readableAnnotations } from '#operator/resources/ingress/annotations.ts';
 import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';

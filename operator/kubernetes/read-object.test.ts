@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ingressKind } from '#operator/resources/ingress.ts';
+import { ingressKind } from '#operator/resources/ingress/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { serviceKind } from '#operator/resources/service.ts';
 import { readKept } from './read-object.ts';

@@ -5,7 +5,7 @@ import { parseObjectName } from '#operator/nginx/keys.ts';
 import { configMapOptions, type NginxOptions } from '#operator/nginx/options.ts';
 import { objectsNamed } from '#operator/nginx/translate.ts';
 import { functionReferences } from './function/references.ts';
-import { hasNginxClass } from './nginx-class.ts';
+import { hasNginxClass } from './ingress/nginx-class.ts';
 import type { RawObject } from './object.ts';
 
 const kinds: ReadonlySet<string> = new Set([

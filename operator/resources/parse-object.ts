@@ -11,7 +11,7 @@ import type { ResourceKind } from './kind.ts';
 import type { RawObject } from './object.ts';
 import { readFields } from './read-fields.ts';
 import { readFunction } from './function/read-function.ts';
-import { readIngress } from './read-ingress.ts';
+import { readIngress } from './ingress/read-ingress.ts';
 import { readHttpServer } from './read-http-server.ts';
 import { readMqttProxy } from './read-mqtt-proxy.ts';
 import { readServiceMesh } from './read-service-mesh.ts';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { oneOf, takeSettings } from '#proxy/process/flags.ts';
 import { configOptions } from '#operator/nginx/config.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
-import { ingressController } from '#operator/resources/ingress-class.ts';
+import { ingressController } from '#operator/resources/ingress/class.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
 import { knativeFields, servedKnativeClass } from './knative.ts';
 

@@ -2,11 +2,11 @@
 // the two gateways: the longest path that matches wins.
 
 import { wwwCounterpart } from '#operator/compile/ingress/nginx-claims.ts';
-import type { IngressSpec } from '#operator/resources/ingress.ts';
-import { readIngress } from '#operator/resources/read-ingress.ts';
+import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
+import { readIngress } from '#operator/resources/ingress/read-ingress.ts';
 import { regexpProblem } from '#operator/nginx/values.ts';
 import { compile } from '#proxy/primitives/regexp.ts';
-import { hasNginxClass } from '#operator/resources/nginx-class.ts';
+import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { Input } from '../read-input.ts';
 

@@ -2,7 +2,7 @@
 // error what they cannot express. It only reads.
 
 import { z } from 'zod';
-import { statedClass } from '#operator/resources/nginx-class.ts';
+import { statedClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import { writeYaml } from '#operator/sources/yaml.ts';

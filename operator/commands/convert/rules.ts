@@ -10,7 +10,7 @@ import { spokenOf } from '#operator/compile/references.ts';
 import { accessPlace } from '#operator/nginx/access.ts';
 import { needsOf, pipelineOf } from '#operator/nginx/pipeline.ts';
 import { type Fields, restricts, type Route } from '#operator/nginx/route.ts';
-import type { IngressBackend, IngressPath } from '#operator/resources/ingress.ts';
+import type { IngressBackend, IngressPath } from '#operator/resources/ingress/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
 import { normalPath } from '#proxy/primitives/normal-path.ts';
 import type { Names } from './names.ts';

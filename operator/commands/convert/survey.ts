@@ -3,7 +3,7 @@
 
 import { anyHost, hostsOfIngress, placeKey } from '#operator/compile/ingress/claims.ts';
 import { certifiedHosts, coveredByTls } from '#operator/compile/ingress/tls-hosts.ts';
-import type { IngressSpec } from '#operator/resources/ingress.ts';
+import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';

@@ -2,7 +2,7 @@
 
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
-import { hasNginxClass } from '#operator/resources/nginx-class.ts';
+import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { judge } from '../judge.ts';

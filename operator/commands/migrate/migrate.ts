@@ -2,7 +2,7 @@
 // its global options. It only reads.
 
 import { z } from 'zod';
-import { hasNginxClass, statedClass } from '#operator/resources/nginx-class.ts';
+import { hasNginxClass, statedClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../arguments.ts';

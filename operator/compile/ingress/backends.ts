@@ -4,7 +4,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
-import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
+import type { IngressBackend, IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
 import { externalTarget } from './external-name.ts';
 import type { Reader } from '../graph.ts';

@@ -2,8 +2,8 @@
 // Ingresses have precedence, so groups are sorted by age. class.ts decides whether an Ingress is served at all.
 
 import type { HostMatch } from '#proxy/contract/units.ts';
-import { defaultClassAnnotation } from '#operator/resources/ingress-class.ts';
-import type { IngressPath, IngressRule, IngressSpec } from '#operator/resources/ingress.ts';
+import { defaultClassAnnotation } from '#operator/resources/ingress/class.ts';
+import type { IngressPath, IngressRule, IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '../graph.ts';
 import type { Group } from '../group.ts';

@@ -4,7 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { IngressSpec } from '#operator/resources/ingress.ts';
+import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import { type Output, sameOutput } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { defaultClasses, type DefaultClassClaim } from './claims.ts';

@@ -9,8 +9,8 @@ import { hostTlsKeys, passthroughOption } from '#operator/nginx/features/client-
 import { emptyRoute, type Route } from '#operator/nginx/route.ts';
 import { translate } from '#operator/nginx/translate.ts';
 import { formatPath } from '#operator/resources/finding.ts';
-import type { IngressPath } from '#operator/resources/ingress.ts';
-import { nginxPath } from '#operator/resources/nginx-annotations.ts';
+import type { IngressPath } from '#operator/resources/ingress/ingress.ts';
+import { nginxPath } from '#operator/resources/ingress/nginx-annotations.ts';
 import { endpointsCell } from '../endpoints.ts';
 import type { Reader } from '../graph.ts';
 import { find } from '../inputs.ts';

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { unitKinds } from '#proxy/contract/units.ts';
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
-import { ingressPrefix } from '#operator/resources/ingress-annotations.ts';
+import { ingressPrefix } from '#operator/resources/ingress/annotations.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { routed } from '#test/support/routed.ts';

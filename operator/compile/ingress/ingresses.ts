@@ -5,8 +5,8 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent, RuleContent } from '#proxy/contract/units.ts';
-import type { IngressBackend, IngressSpec } from '#operator/resources/ingress.ts';
-import { withoutFailedKeys } from '#operator/resources/nginx-annotations.ts';
+import type { IngressBackend, IngressSpec } from '#operator/resources/ingress/ingress.ts';
+import { withoutFailedKeys } from '#operator/resources/ingress/nginx-annotations.ts';
 import { refusesRequests } from './nginx-claims.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import { closedOwners } from './closed.ts';

@@ -1,7 +1,7 @@
 // A canary Ingress has no units of its own. Its findings say which of its paths get no requests, and why.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { IngressRule } from '#operator/resources/ingress.ts';
+import type { IngressRule } from '#operator/resources/ingress/ingress.ts';
 import type { Reader } from '../graph.ts';
 import type { Parsed } from '../inputs.ts';
 import { backendTarget } from './backends.ts';

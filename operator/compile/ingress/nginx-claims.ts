@@ -4,7 +4,7 @@ import type { Annotations } from '#operator/nginx/keys.ts';
 import { restricts, type Route } from '#operator/nginx/route.ts';
 import { reroutes } from '#operator/nginx/snippets/model.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
-import type { IngressPath } from '#operator/resources/ingress.ts';
+import type { IngressPath } from '#operator/resources/ingress/ingress.ts';
 import { needsAnnotations } from './nginx-substitutes.ts';
 
 export interface ClaimedSetting {

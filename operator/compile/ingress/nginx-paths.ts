@@ -6,7 +6,7 @@ import { anchoredLiteral, quoteRegexp } from '#proxy/primitives/regexp.ts';
 import { restricts } from '#operator/nginx/route.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import { fromPcre, quoted, regexpProblem } from '#operator/nginx/values.ts';
-import type { IngressPath } from '#operator/resources/ingress.ts';
+import type { IngressPath } from '#operator/resources/ingress/ingress.ts';
 import { isRegexp } from './nginx-claims.ts';
 
 type Match = Partial<Pick<PathContent, 'path' | 'pathPrefix' | 'pathRegexp' | 'pathLength'>>;

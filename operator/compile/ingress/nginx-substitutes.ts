@@ -6,7 +6,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { restricts } from '#operator/nginx/route.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
-import { foreignAnnotations } from '#operator/resources/foreign-annotations.ts';
+import { foreignAnnotations } from '#operator/resources/ingress/foreign-annotations.ts';
 import type { CompiledUnit } from '../result.ts';
 
 /** Whether the paths must not be served without their annotations. The class nginx has settings beyond these. */

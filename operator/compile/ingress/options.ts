@@ -2,7 +2,7 @@
 
 import { knativeClassFor } from '#operator/knative/options.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
-import { ingressController } from '#operator/resources/ingress-class.ts';
+import { ingressController } from '#operator/resources/ingress/class.ts';
 import type { InputKind } from '../graph.ts';
 
 export interface IngressOptions {

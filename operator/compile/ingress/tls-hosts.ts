@@ -1,7 +1,7 @@
 // The hosts of the TLS entries of an Ingress. Computed once per spec and in linear time, because an Ingress can have
 // thousands of rules and entries, and must not delay others. tls.ts decides between several Ingresses with the same host.
 
-import type { IngressSpec, IngressTls } from '#operator/resources/ingress.ts';
+import type { IngressSpec, IngressTls } from '#operator/resources/ingress/ingress.ts';
 import { wwwCounterpart } from './nginx-claims.ts';
 
 interface TlsHosts {

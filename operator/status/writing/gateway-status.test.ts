@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { ApiError } from '#operator/kubernetes/client.ts';
-import { ingressController } from '#operator/resources/ingress-class.ts';
+import { ingressController } from '#operator/resources/ingress/class.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { listOf } from '#operator/status/gateway/values.ts';
 import { rawObject } from '#test/support/objects.ts';

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accessRules, gatewayApiRules } from '#operator/kubernetes/access.ts';
-import { ingressController } from '#operator/resources/ingress-class.ts';
+import { ingressController } from '#operator/resources/ingress/class.ts';
 import { KeptConnection } from '#test/support/answers.ts';
 import { clusterPrograms } from '#test/support/api-server.ts';
 import { accepts } from '#test/bench/processes.ts';

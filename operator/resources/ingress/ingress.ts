@@ -3,9 +3,9 @@
 
 import { z } from 'zod';
 import type { Translation } from '#operator/nginx/translate.ts';
-import type { ResourceKind } from './kind.ts';
-import { ingressBounds } from './ingress-bounds.ts';
-import type { IngressSettings } from './ingress-annotations.ts';
+import type { ResourceKind } from '../kind.ts';
+import { ingressBounds } from './bounds.ts';
+import type { IngressSettings } from './annotations.ts';
 
 const backendSchema = z.object({
   service: z

@@ -7,8 +7,8 @@ import { parseDuration } from '#proxy/primitives/duration.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { nginxPrefix, protectingKeyOf } from '#operator/nginx/catalogue.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
-import { accessLogAnnotations } from './access-log.ts';
-import { closes, type Finding, isError } from './finding.ts';
+import { accessLogAnnotations } from '../access-log.ts';
+import { closes, type Finding, isError } from '../finding.ts';
 import { canaryAnnotation, foreignAnnotations, isForeign } from './foreign-annotations.ts';
 import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
 

@@ -2,7 +2,7 @@
 // and `number`. compile checks whether the Service exists.
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
-import type { FieldPath, Finding } from './finding.ts';
+import type { FieldPath, Finding } from '../finding.ts';
 import type { IngressBackend } from './ingress.ts';
 
 const unreadable: IngressBackend = { kind: 'unreadable' };

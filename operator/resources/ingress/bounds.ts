@@ -3,7 +3,7 @@
 // costs no more than the largest valid Ingress.
 
 import { mappingOf } from '#proxy/primitives/mapping.ts';
-import { closes, type Finding } from './finding.ts';
+import { closes, type Finding } from '../finding.ts';
 
 export const ingressBounds = { rules: 1000, paths: 2000, tls: 1000, tlsHosts: 2000 };
 

@@ -5,8 +5,8 @@ import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import type { Annotations, Verdict } from '#operator/nginx/keys.ts';
 import { isNginxClass, type NginxOptions } from '#operator/nginx/options.ts';
 import { translate, type Translation } from '#operator/nginx/translate.ts';
-import { closes, type Finding, formatPath } from './finding.ts';
-import { ignoredAnnotations, ingressPrefix } from './ingress-annotations.ts';
+import { closes, type Finding, formatPath } from '../finding.ts';
+import { ignoredAnnotations, ingressPrefix } from './annotations.ts';
 
 /** Returns null for an Ingress that has nothing to do with ingress-nginx. */
 export function readNginx(

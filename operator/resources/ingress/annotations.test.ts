@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ingressPrefix, isIssued, readableAnnotations, readIngressAnnotations } from './ingress-annotations.ts';
+import { ingressPrefix, isIssued, readableAnnotations, readIngressAnnotations } from './annotations.ts';
 
 const higress = 'higress.io/';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ingressFaults } from './ingress-bounds.ts';
+import { ingressFaults } from './bounds.ts';
 import { readIngress } from './read-ingress.ts';
 
 const backend = { service: { name: 's', port: { number: 80 } } };

@@ -1,8 +1,8 @@
 // Recognises Ingresses of the class of ingress-nginx without parsing them.
 
 import { isNginxClass, type NginxOptions } from '#operator/nginx/options.ts';
-import { legacyClassAnnotation } from './ingress-annotations.ts';
-import type { RawObject } from './object.ts';
+import { legacyClassAnnotation } from './annotations.ts';
+import type { RawObject } from '../object.ts';
 
 /** The class in the field, else in the deprecated annotation. */
 export function statedClass({ spec, annotations }: RawObject): string | null {

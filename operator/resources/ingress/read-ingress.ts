@@ -7,15 +7,10 @@ import { hostName } from '#proxy/primitives/host-name.ts';
 import { mappingOf as mapping } from '#proxy/primitives/mapping.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
-import { toIngressBackend } from './ingress-backend.ts';
-import { isError, type FieldPath, type Finding } from './finding.ts';
-import {
-  isIssued,
-  legacyClassAnnotation,
-  readIngressAnnotations,
-  type AnnotationReading,
-} from './ingress-annotations.ts';
-import { ingressFaults, listOf as list, pathsOfRule } from './ingress-bounds.ts';
+import { toIngressBackend } from './backend.ts';
+import { isError, type FieldPath, type Finding } from '../finding.ts';
+import { isIssued, legacyClassAnnotation, readIngressAnnotations, type AnnotationReading } from './annotations.ts';
+import { ingressFaults, listOf as list, pathsOfRule } from './bounds.ts';
 import {
   type ClosedHost,
   ingressSchema,
@@ -25,10 +20,10 @@ import {
   type IngressSpec,
   type IngressTls,
 } from './ingress.ts';
-import { patternInIngress } from './literal-pattern.ts';
+import { patternInIngress } from '../literal-pattern.ts';
 import { nginxFindings, readNginx, replacedFindings } from './nginx-annotations.ts';
-import { readFields } from './read-fields.ts';
-import type { Reading } from './read-pipeline.ts';
+import { readFields } from '../read-fields.ts';
+import type { Reading } from '../read-pipeline.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -2,7 +2,7 @@
 // parameters is not served at all.
 
 import { z } from 'zod';
-import type { ResourceKind } from './kind.ts';
+import type { ResourceKind } from '../kind.ts';
 
 export const ingressController = 'megaease.com/ingress-controller';
 export const defaultClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
