@@ -124,6 +124,8 @@ export interface Overview {
   readonly objects: Readonly<Record<Health, number>>;
   readonly routes: number;
   readonly proxies: number;
+  /** Proxies that have disconnected in the last 15 minutes, and when the last one did. Null if there are none. */
+  readonly gone: { readonly count: number; readonly time: number } | null;
   readonly hasMesh: boolean;
   readonly hasBrokers: boolean;
   /** Certificates that have expired or expire within 21 days. */
@@ -383,6 +385,8 @@ export interface ProxyRow {
 export interface ProxyList {
   readonly operatorVersion: string;
   readonly rows: readonly ProxyRow[];
+  /** Those that have disconnected in the last 15 minutes, newest first. */
+  readonly gone: readonly { readonly name: string; readonly time: number }[];
 }
 
 export interface MeshRow {

@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import type { CertificateContent, Unit } from '#proxy/contract/units.ts';
 import { build } from '#proxy/process/build.ts';
 import type { FleetProxy } from '#operator/publish/ask-fleet.ts';
+import { readGoneProxies } from '#operator/top/gone-proxies.ts';
 import type { CertificateRow, Listing, ObjectRef, Overview, ProxyList, ProxyRow } from './api.ts';
 import { byText, maySee } from './catalogue.ts';
 import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.ts';
@@ -22,6 +23,7 @@ const maxListed = 100;
 export async function showOverview(context: ViewContext): Promise<Overview> {
   const { control, mode } = context;
   const proxies = (await fleetOf(context)).length;
+  const gone = await goneOf(context);
   const now = context.now();
   const objects = { ok: 0, pending: 0, warning: 0, error: 0 };
   for (const { health } of objectRows(context)) objects[health]++;
@@ -38,6 +40,7 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
     objects,
     routes: visibleRoutes(context).length,
     proxies,
+    gone: gone[0] === undefined ? null : { count: gone.length, time: gone[0].time },
     hasMesh: context.catalogue.objects.some((object) => object.kind === 'ServiceMesh' && context.rights.object(object)),
     hasBrokers: visibleBrokers(context).length > 0,
     expiringCertificates: expiring.length,
@@ -71,7 +74,12 @@ export async function listProxies(context: ViewContext): Promise<ProxyList> {
       rejected: rejected.slice(0, maxListed),
     };
   });
-  return { operatorVersion: build, rows: rows.toSorted((a, b) => byText(a.name, b.name)) };
+  return { operatorVersion: build, rows: rows.toSorted((a, b) => byText(a.name, b.name)), gone: await goneOf(context) };
+}
+
+async function goneOf({ control, now, rights }: ViewContext): Promise<ProxyList['gone']> {
+  const gone = rights.proxies ? await readGoneProxies(control.askFleet) : [];
+  return gone.map(({ proxy, secondsAgo }) => ({ name: proxy, time: now() - secondsAgo * 1000 }));
 }
 
 /** Any question lists the proxies of all replicas. This one is cheap, and the pages of objects ask it too. */

@@ -7,6 +7,7 @@
 import type { z } from 'zod';
 import { mostQuestions, protocolVersion } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
+import { departuresQuestion } from './departures.ts';
 import type { Session } from './session.ts';
 import type { Sessions } from './sessions.ts';
 import { countSidecars, sidecarsQuestion } from './sidecar-counts.ts';
@@ -67,12 +68,12 @@ export class FleetQuestions {
   readonly counts = { asked: 0, shared: 0, refused: 0, incomplete: 0 };
   /** Asks the proxies of the other replicas; null = there are none. */
   others: AskFleet | null = null;
-  private readonly sessions: Pick<Sessions, 'opened'>;
+  private readonly sessions: Pick<Sessions, 'opened' | 'departures'>;
   private readonly clock: Clock;
   private readonly shared = new Map<string, Promise<FleetAnswers>>();
   private readonly lanes = new WeakMap<Session, Lane>();
 
-  constructor(sessions: Pick<Sessions, 'opened'>, clock: Clock) {
+  constructor(sessions: Pick<Sessions, 'opened' | 'departures'>, clock: Clock) {
     this.sessions = sessions;
     this.clock = clock;
   }
@@ -97,9 +98,8 @@ export class FleetQuestions {
 
   /** Asks only the proxies of this replica, and shares nothing. */
   readonly askOwn: AskFleet = async (question, input) => {
-    if (question === sidecarsQuestion) {
-      return { answers: [{ ...thisReplica, value: countSidecars(this.sessions.opened('sidecars')) }], missing: [] };
-    }
+    const value = this.ownAnswer(question);
+    if (value !== null) return { answers: [{ ...thisReplica, value }], missing: [] };
     return joinAnswers(
       await Promise.all(this.sessions.opened().map((session) => this.askOne(session, question, input))),
     );
@@ -114,6 +114,12 @@ export class FleetQuestions {
     const asked = own.map((session) => this.askOne(session, question, input));
     if (this.others !== null && chosen.some(({ replica }) => replica !== '')) asked.push(this.others(question, input));
     return joinAnswers(await Promise.all(asked));
+  }
+
+  /** Null unless the question is one that a replica answers by itself. */
+  private ownAnswer(question: string): unknown {
+    if (question === sidecarsQuestion) return countSidecars(this.sessions.opened('sidecars'));
+    return question === departuresQuestion ? this.sessions.departures.list() : null;
   }
 
   private async askAll(question: string, input: unknown): Promise<FleetAnswers> {

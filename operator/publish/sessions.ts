@@ -9,6 +9,7 @@ import { protocolVersion, type ToProxy } from '#proxy/contract/messages.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { systemClock, type Clock } from '#proxy/process/clock.ts';
+import { Departures } from './departures.ts';
 import { FleetParts, fleetOf, type FleetPlace } from './fleet-parts.ts';
 import { FleetTickets } from './fleet-tickets.ts';
 import { LargeUnits } from './large-units.ts';
@@ -83,6 +84,7 @@ export class Sessions {
   /** What our proxies report of topics that fleets share. */
   readonly reported: FleetParts;
   readonly sidecars: SidecarSessions;
+  readonly departures = new Departures(() => this.options.clock.now());
   private readonly tickets = new FleetTickets();
   private readonly options: Required<SessionsOptions>;
   private readonly sessions = new Map<string, Session>();
@@ -126,6 +128,7 @@ export class Sessions {
       if (session.phase === 'closed' && this.sessions.delete(id)) {
         session.view.users--;
         if (role === 'sidecars') this.sidecars.leave(identity.audiences);
+        if (role === 'proxies' && session.minor !== -1) this.departures.add(session.proxy || identity.name);
         if (pod !== undefined) this.seats.leave(pod, session);
         this.reported.leave(pod ?? id, outlet);
         addTo(this.ended, session);

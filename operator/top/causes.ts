@@ -5,7 +5,7 @@ import type { RateWindow } from '#proxy/contract/traffic.ts';
 import { amount, counted, duration, percent } from './amounts.ts';
 import { objectOf, titleOf, unitOf, type Units } from './names.ts';
 import type { Problem } from './page.ts';
-import { failureWindow } from './symptoms.ts';
+import { clientsLeave, failureWindow } from './symptoms.ts';
 
 type Cause = Problem['cause'];
 
@@ -24,7 +24,7 @@ const namedServers = 3;
 
 export function causeOf(kind: Problem['kind'], path: RoutePath): Cause {
   if (kind === 'slow' || kind === 'slower') return causeOfDelay(path);
-  if (kind === 'refusing') return causeOfRefusals(path);
+  if (kind === 'refusing') return clientsLeave(path.route) ? null : causeOfRefusals(path);
   return causeOfFailures(path, kind === 'recovered' ? 'm15' : failureWindow(path.route));
 }
 

@@ -106,6 +106,8 @@ export const topPage = z.object({
   hasListeners: z.boolean().default(true),
   /** Their requests are not in the figures. */
   missing: z.array(z.object({ who: z.string(), reason: z.string() })),
+  /** Proxies that have disconnected in the last 15 minutes, newest first. */
+  gone: z.array(z.object({ proxy: z.string(), secondsAgo: z.number() })).default([]),
   /** A proxy answered, but without some of its requests. */
   isPartial: z.boolean(),
   /** All listeners together, whatever the query selects. Null without requests in the last 15 minutes. */
@@ -113,7 +115,7 @@ export const topPage = z.object({
   problems: z.array(problem),
   /** Live states that refuse or divert requests. */
   live: statesPage,
-  /** The first few objects that are not served as they specify, and the number of all. */
+  /** The first few unreadable files and objects that are not served as they specify, and the number of all. */
   broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
   /** The states of MQTT brokers that serve. An older operator sends neither these nor `mesh`. */
   brokers: z.array(reportedState).default([]),

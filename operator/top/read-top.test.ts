@@ -64,7 +64,7 @@ function gateway() {
     compiler,
     changes,
     readStates,
-    store: { list: () => objects },
+    store: { list: () => objects, placeDiagnostics: () => new Map() },
     statuses: { all: new Map() },
   };
   let count = 0;
@@ -94,6 +94,24 @@ describe('top', () => {
     const { run, problems } = gateway();
     run(15, (to, count) => call(to, { durationMs: count % 97 === 0 ? 900 : 20, status: to === 1 ? 404 : 200 }));
     expect(await problems()).toEqual([]);
+  });
+
+  it('reports a server that hangs until clients give up as slow, not as refusing', async () => {
+    const { run, problems } = gateway();
+    run(10);
+    run(2, (to) => call(to, { status: 499, durationMs: 10_000 }));
+    expect(await problems()).toMatchObject([
+      { kind: 'slower', symptom: expect.stringMatching(/; clients give up on 100%/) },
+    ]);
+  });
+
+  it('does not blame the servers for clients that leave early', async () => {
+    const { run, problems } = gateway();
+    run(10);
+    run(2, (to) => call(to, { status: 499 }));
+    expect(await problems()).toMatchObject([
+      { kind: 'refusing', symptom: expect.stringMatching(/^clients give up/), cause: null },
+    ]);
   });
 
   it('names the failing server, and dates the rise rather than the usual few failures', async () => {

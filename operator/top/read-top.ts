@@ -10,6 +10,7 @@ import { stepSeconds, trafficQuestion } from '#proxy/contract/traffic.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { faultIn, faultOfUnit } from './fault.ts';
+import { readGoneProxies } from './gone-proxies.ts';
 import { readMesh, type MeshServices } from './mesh.ts';
 import { nameOf, objectOf, type Units } from './names.ts';
 import { kindOfView, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
@@ -20,7 +21,7 @@ import { matcherOf, readRows, scopeOf } from './scope.ts';
 export interface TopSources {
   readonly askFleet: AskFleet;
   readonly compiler: { units(): Units };
-  readonly store: Pick<Store, 'list'>;
+  readonly store: Pick<Store, 'list' | 'placeDiagnostics'>;
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
   readonly changes: Pick<RecentChanges, 'secondsAgo'>;
   readonly readStates: () => Promise<StatesPage>;
@@ -44,18 +45,16 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     return result;
   };
   const faultOf = (unit: string): string => faultOfUnit(units, statuses.all, unit);
-  const [listeners, table, problems, live, mesh] = await Promise.all([
+  const [listeners, table, problems, live, mesh, gone] = await Promise.all([
     readListeners(askFleet),
     readRows(askFleet, scope, { ...query, kind: kindOfView[query.view] }),
     readProblems({ askFleet, units, changes, faultOf }, scope),
     sources.readStates(),
     readMesh(askFleet, units),
+    readGoneProxies(askFleet),
   ]);
   const total = sumFigures(listeners.rows);
   const inScope = scope === null ? null : new Set(Object.values(scope.under).flat());
-  const broken = [...statuses.all.values()].filter(
-    (status) => faultIn(status.conditions) !== '' && matches?.(status.object) !== false,
-  );
   const isSelected = (unit: string): boolean =>
     inScope === null || inScope.has(unit) || units.get(unit)?.unit.origins.some((one) => matches?.(one)) === true;
   const states = live.states.filter(({ unit }) => isSelected(unit));
@@ -64,18 +63,14 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     proxies: listeners.proxies,
     hasListeners: [...units.values()].some(({ unit }) => unit.kind === 'listener' && !isSidecarListener(unit.name)),
     missing: [...missing.values()],
+    gone,
     isPartial: listeners.isPartial || table.isPartial,
     total: total === null ? null : trafficOf(total),
     problems,
     live: { ...live, states: states.filter(({ degraded }) => degraded) },
     brokers: states.filter(({ kind, degraded }) => kind === 'broker' && !degraded),
     mesh: meshOf({ ...mesh, services: mesh.services.filter(({ object }) => matches?.(object) !== false) }),
-    broken: {
-      objects: broken
-        .slice(0, maxBroken)
-        .map((status) => ({ object: originOf(status.object), message: faultIn(status.conditions) })),
-      count: broken.length,
-    },
+    broken: brokenOf(sources, matches),
     rows: table.rows.map((row) => ({
       id: row.id,
       name: nameOf(units, row),
@@ -84,6 +79,19 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     })),
     isCut: table.isCut,
   };
+}
+
+function brokenOf({ store, statuses }: TopSources, matches: ((object: Origin) => boolean) | null): TopPage['broken'] {
+  const files = [...store.placeDiagnostics()].flatMap(([name, found]) => {
+    const message = found.find(({ severity }) => severity === 'error')?.message ?? '';
+    return { object: { kind: 'File', namespace: '', name }, message };
+  });
+  const objects = Array.from(statuses.all.values(), ({ object, conditions }) => ({
+    object: originOf(object),
+    message: faultIn(conditions),
+  }));
+  const broken = [...files, ...objects].filter(({ object, message }) => message !== '' && matches?.(object) !== false);
+  return { objects: broken.slice(0, maxBroken), count: broken.length };
 }
 
 function meshOf({ services, isPartial }: MeshServices): TopPage['mesh'] {

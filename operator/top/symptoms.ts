@@ -20,8 +20,20 @@ const slowMedianMs = 1_000;
 const refusing = { factor: 4, share: 0.2 };
 
 export function symptomsOf(route: Figures): Symptom[] {
-  const found = [failing(route) ?? recovered(route), slowerThanUsual(route) ?? slow(route), refusingMore(route)];
-  return found.filter((symptom) => symptom !== null);
+  const [failure, delay, refusal] = [
+    failing(route) ?? recovered(route),
+    slowerThanUsual(route) ?? slow(route),
+    refusingMore(route),
+  ];
+  // A server that hangs causes both: requests take as long as clients wait, and then the clients leave.
+  const isOne = delay !== null && refusal !== null && clientsLeave(route);
+  const others = isOne ? [{ ...delay, symptom: `${delay.symptom}; ${refusal.symptom}` }] : [delay, refusal];
+  return [failure, ...others].filter((symptom) => symptom !== null);
+}
+
+/** Whether the most frequent 4xx is 499, which stands for a client that left before the response. */
+export function clientsLeave({ codes }: Pick<Figures, 'codes'>): boolean {
+  return frequentCodes(codes, 4)[0] === '499';
 }
 
 /** The last minute would understate a problem that has just begun. The last step says more, if it has enough failures. */
@@ -91,7 +103,9 @@ export function refusingMore({ history, codes }: Figures): Symptom | null {
   const refused = sumOf(recent, 'errors') - sumOf(recent, 'failures');
   if (refused < minRequests) return null;
   const now = percent(refused, sumOf(recent, 'requests'));
-  const symptom = `${now} of the requests end${withCodes(codes, 4) || ' without a response'}, up from ${percent(usualShare, 1)}`;
+  const symptom = clientsLeave({ codes })
+    ? `clients give up on ${now} of the requests`
+    : `${now} of the requests end${withCodes(codes, 4) || ' without a response'}, up from ${percent(usualShare, 1)}`;
   return { kind: 'refusing', symptom, since: found.since, until: null, weight: refused };
 }
 
@@ -148,9 +162,13 @@ function sumOf(points: readonly HistoryPoint[], column: 'requests' | 'errors' | 
 
 /** ` with 503 and 504`: the two most frequent codes of a class. */
 function withCodes(codes: Figures['codes'], hundreds: 4 | 5): string {
-  const frequent = Object.entries(codes)
+  const frequent = frequentCodes(codes, hundreds).slice(0, 2);
+  return frequent.length === 0 ? '' : ` with ${frequent.join(' and ')}`;
+}
+
+function frequentCodes(codes: Figures['codes'], hundreds: 4 | 5): string[] {
+  return Object.entries(codes)
     .filter(([code]) => Math.floor(Number(code) / 100) === hundreds)
     .toSorted((a, b) => b[1] - a[1])
-    .slice(0, 2);
-  return frequent.length === 0 ? '' : ` with ${frequent.map(([code]) => code).join(' and ')}`;
+    .map(([code]) => code);
 }

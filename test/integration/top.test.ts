@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { topCommand } from '#operator/commands/top/top.ts';
 import { topPage, type TopPage } from '#operator/top/page.ts';
+import { ConsoleClient } from '#test/support/console-client.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { manifest, mock, object, pipeline, route, server } from '#test/support/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
@@ -28,7 +29,13 @@ beforeAll(async () => {
     object('MQTTProxy', 'devices', { address: '127.0.0.1', port: await reservePort(2), anonymous: true }),
     pipeline('closed', [{ name: 'sign', kind: 'Mock', rules: [{ match: {}, code: 503 }] }]),
   );
-  world = run.use(await startWorld({ manifests: { 'web.yaml': web, 'cart.yaml': cart(origin.port) }, proxies: 2 }));
+  world = run.use(
+    await startWorld({
+      manifests: { 'web.yaml': web, 'cart.yaml': cart(origin.port), 'torn.yaml': 'a: [' },
+      proxies: 2,
+      operatorFlags: { console: 'true' },
+    }),
+  );
   await world.write('cart.yaml', cart(closed));
   await world.applied();
   for (const [path, count] of Object.entries({ '/home': 4, '/cart?key=secret': 3, '/gone': 2, '/closed': 1 })) {
@@ -55,6 +62,7 @@ describe('easegress top', () => {
     expect(out).toMatch(/last: GET \S*\/cart\?key=\*\*\* got 503: ConnectFailed/);
     expect(out).toMatch(/cause: HTTPServer default\/web: the route has no usable backend: .*gone/);
     expect(out).toContain('cause: Pipeline default/closed: filter sign (Mock) ends them with the result mocked');
+    expect(out).toMatch(/^OBJECT +File torn\.yaml\S*: \w/m);
     expect(out).not.toMatch(/secret|configuration of HTTPServer/);
   });
 
@@ -130,4 +138,16 @@ describe('/status/objects/NAME', () => {
     for (const name of ['absent', 'cart?namespace=other', 'cart?kind=Secret'])
       expect((await status(name)).status).toBe(404);
   });
+});
+
+it('names a proxy that has stopped in `top` and in the console, until it is back', async () => {
+  const link = await fetch(`http://127.0.0.1:${world.debugPorts[0]}/debug/console-link`, { method: 'POST' });
+  const client = await ConsoleClient.open(((await link.json()) as { link: string }).link);
+  const soon = { timeout: 10_000, interval: 250 };
+  await world.stopProxy(1);
+  await expect.poll(async () => (await top()).out, soon).toMatch(/^GONE +proxy proxy-1 disconnected at \d\d:/m);
+  expect(await client.get('/api/proxies')).toMatchObject({ gone: [{ name: 'proxy-1' }] });
+  expect(await client.get('/api/overview')).toMatchObject({ gone: { count: 1 } });
+  await world.startProxy(1);
+  await expect.poll(async () => (await page()).gone, soon).toEqual([]);
 });

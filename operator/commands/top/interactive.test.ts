@@ -35,6 +35,7 @@ const problem: Problem = {
 const page: TopPage = {
   proxies: 1,
   hasListeners: true,
+  gone: [],
   missing: [{ who: 'proxy b', reason: 'it did not answer' }],
   isPartial: false,
   total: rowOf(0),

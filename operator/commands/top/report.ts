@@ -51,6 +51,10 @@ export function lacksProxies({ proxies, mesh, hasListeners }: TopPage): boolean 
 
 export function problemLines(page: TopPage, now: number): Line[] {
   const { proxies, missing, problems, live, broken } = page;
+  const gone = page.gone.map(
+    ({ proxy, secondsAgo }) =>
+      `proxy ${proxy} disconnected at ${timeOf(now, secondsAgo)}; its requests are no longer in the figures`,
+  );
   const brokers = stateLines({ states: page.brokers, proxies: 1, truncated: false }, now);
   const states = stateLines({ ...live, truncated: false }, now);
   const untold = broken.objects.filter(({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)));
@@ -65,6 +69,7 @@ export function problemLines(page: TopPage, now: number): Line[] {
       labelled('STATE', text),
     ),
     ...shortened(objects, count, rest).map((text) => labelled('OBJECT', text)),
+    ...shortened(gone, gone.length, 'have disconnected').map((text) => labelled('GONE', text)),
     ...meshLines(page).map((text) => labelled('MESH', text)),
     ...shortened(brokers, brokers.length, 'are listed by `easegress status --debug`').map((text) =>
       labelled('MQTT', text),

@@ -1,5 +1,6 @@
 import type { ProxyRow } from '#operator/console/api.ts';
-import { Badge, Empty, Heading, Loaded, Prose } from '../parts/basics.tsx';
+import { clock } from '../format.ts';
+import { Badge, Card, Empty, Facts, Heading, Loaded, Prose } from '../parts/basics.tsx';
 import { Table, type Column } from '../parts/table.tsx';
 import { useRead } from '../state/use-read.ts';
 
@@ -8,6 +9,7 @@ const tones = { current: 'ok', connected: 'ok', updating: 'pending', 'not respon
 export function ProxiesView() {
   const proxies = useRead('/api/proxies', {}, 3000);
   const operator = proxies.value?.operatorVersion;
+  const gone = proxies.value?.gone ?? [];
   const columns: readonly Column<ProxyRow>[] = [
     { title: 'State', shape: 'narrow', cell: ({ state }) => <Badge tone={tones[state]}>{state}</Badge> },
     { title: 'Name', cell: ({ name }) => name },
@@ -42,6 +44,11 @@ export function ProxiesView() {
           )
         }
       </Loaded>
+      {gone.length > 0 && (
+        <Card title="Disconnected in the last 15 minutes" aside="Their requests are no longer in the figures.">
+          <Facts facts={gone.map(({ name, time }) => [name, clock(time)])} />
+        </Card>
+      )}
     </>
   );
 }

@@ -1,7 +1,7 @@
 // The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
 
 import type { GraphNode, Overview, WindowName } from '#operator/console/api.ts';
-import { plural } from '../format.ts';
+import { clock, plural } from '../format.ts';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Choices } from '../parts/controls.tsx';
@@ -44,14 +44,14 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
         {(value) =>
           value.nodes.length === 0 && focus === '' ? (
             <>
-              <BrokenObjects overview={overview} />
+              <Warnings overview={overview} />
               <NoRoutes overview={overview} />
             </>
           ) : (
             <>
               <CoverageNotice coverage={value.coverage} />
               {focus === '' && <Problems />}
-              {focus === '' && <BrokenObjects overview={overview} />}
+              {focus === '' && <Warnings overview={overview} />}
               {focus === '' && <Troubles />}
               {figures !== null && <FigureSummary figures={figures} window={window} />}
               <Card
@@ -105,12 +105,19 @@ function Origin({ node }: { readonly node: GraphNode | undefined }) {
   );
 }
 
-function BrokenObjects({ overview }: { readonly overview: Overview | null }) {
+function Warnings({ overview }: { readonly overview: Overview | null }) {
   const broken = overview?.objects.error ?? 0;
   const unread = overview?.fileFindings.length ?? 0;
-  if (broken + unread === 0) return null;
+  const gone = overview?.gone ?? null;
+  if (broken + unread === 0 && gone === null) return null;
   return (
     <Notice tone="warning">
+      {gone !== null && (
+        <>
+          <a href={linkTo('proxies')}>{plural(gone.count, 'proxy has', 'proxies have')} disconnected</a>
+          {gone.count > 1 && ', the last'} at {clock(gone.time)}.{' '}
+        </>
+      )}
       {broken > 0 && (
         <>
           <a href={linkTo('objects', { health: 'error' })}>{plural(broken, 'object has', 'objects have')} errors</a>

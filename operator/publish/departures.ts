@@ -1,0 +1,41 @@
+// Proxies whose session has ended lately. Their figures leave with them, so without this list a crashed proxy would leave no
+// trace. Each replica answers the question from its own list, which may have proxies that have connected again.
+
+import { z } from 'zod';
+
+export const departuresQuestion = 'departures';
+
+const departure = z.object({ proxy: z.string(), secondsAgo: z.number() });
+export type Departure = z.infer<typeof departure>;
+export const departureList = z.array(departure);
+
+/** As long as the figures reach back. */
+const keptMs = 15 * 60_000;
+const maxKept = 100;
+const maxNameLength = 256;
+
+export class Departures {
+  private readonly now: () => number;
+  /** By name, oldest first. */
+  private readonly times = new Map<string, number>();
+
+  /** `now` is monotonic, in milliseconds. */
+  constructor(now: () => number) {
+    this.now = now;
+  }
+
+  add(name: string): void {
+    const proxy = name.slice(0, maxNameLength);
+    this.times.delete(proxy);
+    this.times.set(proxy, this.now());
+    const [oldest = ''] = this.times.keys();
+    if (this.times.size > maxKept) this.times.delete(oldest);
+  }
+
+  list(): Departure[] {
+    const now = this.now();
+    return [...this.times]
+      .filter(([, time]) => now - time < keptMs)
+      .map(([proxy, time]) => ({ proxy, secondsAgo: Math.round((now - time) / 1000) }));
+  }
+}
