@@ -5,7 +5,6 @@
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
 import type { z } from 'zod';
-import type { PoolCache } from '#proxy/cache/pool-cache.ts';
 import type { CacheStore } from '#proxy/cache/store.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
@@ -21,9 +20,6 @@ import type { DataThread } from './data-thread.ts';
 import type { Packet } from './packet.ts';
 import type { TraceContext } from './trace-context.ts';
 import type { AttemptSpan, RequestTrace } from './request-trace.ts';
-
-/** Returns the cache for a pool. `compresses`: the pool has `compression`. */
-export type CacheOffer = (upstream: Upstream, compresses: boolean) => PoolCache;
 
 /** A request inside the pipeline: the head may be changed by filters, the body has one owner. */
 export interface PipelineRequest extends RequestHead {
@@ -93,8 +89,8 @@ export interface RequestContext {
   readonly packet: Packet | null;
   /** Null unless a filter on the route `caches`. */
   readonly arrival: Arrival | null;
-  /** Set by a filter that caches for the pools that the client's request reaches later. */
-  cacheOffer: CacheOffer | null;
+  /** A `CacheOffer` for the pools that the client's request reaches later. The pipeline only carries it. */
+  cacheOffer: object | null;
   /** The client's address after trusted forwarding headers. */
   readonly realIp: string;
   /** As the access log and upstreams know it; `` when requests have none. */

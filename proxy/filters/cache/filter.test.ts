@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createCacheMemory } from '#proxy/cache/memory.ts';
+import { CacheOffer } from '#proxy/cache/offer.ts';
 import { CacheStore } from '#proxy/cache/store.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { FilterBench } from '#test/support/filter-run.ts';
@@ -14,10 +15,11 @@ describe('Cache', () => {
     const kit = Object.assign(new TestKit(cache), { cache: new CacheStore(createCacheMemory(2 ** 20), 0) });
     const { end, response, ctx } = new FilterBench(cache, { memoryCache: { expiration: '1m' } }, kit).send();
     const [stable, canary] = [poolCalled('stable'), poolCalled('canary')];
-    const offered = ctx.cacheOffer?.(stable, false);
+    const offer = ctx.cacheOffer instanceof CacheOffer ? ctx.cacheOffer : null;
+    const offered = offer?.cacheOf(stable, false);
     expect([end, response, offered?.policy.expiration]).toEqual(['passed', null, 60_000]);
-    expect(ctx.cacheOffer?.(stable, false)).toBe(offered);
-    expect(ctx.cacheOffer?.(canary, false).directoryKey('a.test/')).not.toBe(offered?.directoryKey('a.test/'));
+    expect(offer?.cacheOf(stable, false)).toBe(offered);
+    expect(offer?.cacheOf(canary, false).directoryKey('a.test/')).not.toBe(offered?.directoryKey('a.test/'));
   });
 
   it('warns of settings that have no effect', () => {

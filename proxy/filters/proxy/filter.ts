@@ -1,5 +1,6 @@
 // Proxy: sends the request to a server of the first pool that takes it.
 
+import { CacheOffer } from '#proxy/cache/offer.ts';
 import { PoolCache } from '#proxy/cache/pool-cache.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
@@ -73,6 +74,6 @@ class ProxyFilter implements FilterInstance {
 }
 
 function withOfferedCache(pool: ProxyPool, { cacheOffer, namespace }: RequestContext): ProxyPool {
-  if (cacheOffer === null || pool.cache !== undefined || namespace !== defaultNamespace) return pool;
-  return { ...pool, cache: cacheOffer(pool.upstream, pool.compression !== undefined) };
+  if (!(cacheOffer instanceof CacheOffer) || pool.cache !== undefined || namespace !== defaultNamespace) return pool;
+  return { ...pool, cache: cacheOffer.cacheOf(pool.upstream, pool.compression !== undefined) };
 }
