@@ -159,8 +159,19 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     }
     this.tried |= 1 << this.address;
     (this.refused ??= new Set()).add(this.endpoint);
-    if (this.connects >= maxConnects || !this.turn(this.refused, now)) this.fail(error);
-    else this.connect();
+    if (this.connects >= maxConnects || !this.turn(this.refused, now)) return this.fail(error);
+    if (this.target !== target || !this.changesFamily()) this.noteAttempt(error);
+    this.connect();
+  }
+
+  /** A server that listens on only one address family of its name, as is usual for localhost, has not failed. */
+  private changesFamily(): boolean {
+    return this.endpoint.startsWith('[') !== this.target.pools[this.address]?.endpoint.startsWith('[');
+  }
+
+  /** Lets figures, log and trace show the server that failed, although another one gets the request. */
+  private noteAttempt(error: ProxyError): void {
+    this.callbacks.repeated?.({ endpoint: this.endpoint, status: 0, error, wait: 0 });
   }
 
   /** Tries the target's next address, then another target. Endpoint updates lag behind Pod termination. */
@@ -220,6 +231,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (!again) this.blame(error);
     // Prefer another endpoint even if the same one may be retried, because its Pod may be gone.
     if ((again || this.maySwitch(error)) && (this.turnAway() || again)) {
+      if (!again) this.noteAttempt(error);
       this.repeated = true;
       this.exchange = null;
       // Its time was over, and the next attempt has its own.

@@ -31,7 +31,7 @@ export interface ClientLink {
   onClosed(fn: () => void): void;
 }
 
-/** An attempt after which a Retry policy makes another one. */
+/** An attempt after which a Retry policy, or the switch to another server, makes another one. */
 export interface FailedAttempt {
   readonly endpoint: string;
   /** 0 = no response. */

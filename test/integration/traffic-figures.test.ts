@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { edgesOf } from '#operator/figures/graph.ts';
 import { readFigures } from '#operator/figures/read-figures.ts';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
-import { manifest, mock, proxying, route, server } from '#test/support/manifests.ts';
+import { manifest, mock, pipeline, proxying, route, server } from '#test/support/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
 
@@ -49,4 +49,22 @@ it('merges the figures of two proxies from the listener to the server', async ()
 
   const idle = await readFigures(askFleet, { names: ['pipeline/default/idle', 'pipeline/default/absent'] });
   expect(idle.rows).toMatchObject([{ id: 'pipeline/default/idle', latency: null, totals: { requests: 0 } }]);
+});
+
+it('counts a refused connection for its server, although another server takes the request', async () => {
+  const [port, closed] = [await reservePort(), await reservePort()];
+  await using origin = await startEchoUpstream('origin');
+  const servers = [closed, origin.port].map((one) => ({ url: `http://127.0.0.1:${one}` }));
+  const web = manifest(
+    server('web', port, [route('/', 'shop')]),
+    pipeline('shop', [{ name: 'proxy', kind: 'Proxy', pools: [{ servers }] }]),
+  );
+  await using world = await startWorld({ manifests: { 'web.yaml': web } });
+  for (let i = 0; i < 4; i++) await world.get(port, '/');
+
+  const { rows } = await readFigures(world.control.askFleet, { kinds: ['route', 'endpoint'] });
+  const codesOf = (part: string) => rows.find((row) => row.part === part)?.codes;
+  expect(codesOf('0')).toEqual({ 200: 4 });
+  expect(codesOf(`127.0.0.1:${origin.port}`)).toEqual({ 200: 4 });
+  expect(codesOf(`127.0.0.1:${closed}`)).toEqual({ 0: expect.any(Number) as number });
 });
