@@ -3,9 +3,14 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { constants, createGzip } from 'node:zlib';
 import { contentTypes, type Format } from './exposition.ts';
 import type { Metrics } from './metrics.ts';
+import { TextBytes } from './text-bytes.ts';
+
+/** For this long a scrape rests after each slice, so that it takes only a part of a core from the data threads. */
+const pacedMs = 500;
 
 /** Rejects if the page cannot be made. If a part was already sent, the response is aborted, so that the scrape fails. */
 export async function sendMetrics(request: IncomingMessage, response: ServerResponse, metrics: Metrics): Promise<void> {
@@ -21,12 +26,15 @@ export async function sendMetrics(request: IncomingMessage, response: ServerResp
   });
   if (request.method === 'HEAD') return void response.end();
   async function* page(): AsyncGenerator<string> {
+    const hurryAt = performance.now() + pacedMs;
     if (first.done !== true) yield first.value;
-    yield* slices;
+    for await (const text of slices) {
+      yield text;
+      if (performance.now() < hurryAt) await sleep(1);
+    }
   }
   try {
-    if (isCompressed) await pipeline(page, createGzip({ level: constants.Z_BEST_SPEED }), response);
-    else await pipeline(page, response);
+    await (isCompressed ? sendCompressed(page(), response) : pipeline(page, response));
   } catch (error) {
     const hasScraperLeft = (error as NodeJS.ErrnoException).code === 'ERR_STREAM_PREMATURE_CLOSE';
     if (!hasScraperLeft) throw error;
@@ -35,6 +43,26 @@ export async function sendMetrics(request: IncomingMessage, response: ServerResp
 
 export function acceptsGzip({ headers }: IncomingMessage): boolean {
   return qualityOf(headers['accept-encoding'] ?? '', /^gzip$/) > 0;
+}
+
+/** All slices use one buffer. With a new one for each, a large page would start a major collection. */
+async function sendCompressed(page: AsyncIterable<string>, response: ServerResponse): Promise<void> {
+  const gzip = createGzip({ level: constants.Z_BEST_SPEED });
+  const sent = pipeline(gzip, response);
+  const fill = async (): Promise<void> => {
+    const slice = new TextBytes(0);
+    for await (const text of page) {
+      slice.length = 0;
+      slice.utf8(text);
+      await Promise.race([sent, new Promise((resolve) => gzip.write(slice.bytes.subarray(0, slice.length), resolve))]);
+    }
+    gzip.end();
+  };
+  try {
+    await Promise.all([sent, fill()]);
+  } finally {
+    gzip.destroy();
+  }
 }
 
 /** OpenMetrics only for a scraper that names it and likes it at least as much as plain text. */
