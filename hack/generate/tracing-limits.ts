@@ -1,6 +1,6 @@
 // The rows of docs/limits.md about tracing.
 
-import { largestBatchLimits, usualBatchLimits } from '#proxy/contract/tracing.ts';
+import { largestBatchLimits, proxyBatchLimits, usualBatchLimits } from '#proxy/contract/tracing.ts';
 import { maxWaitingSpans } from '#proxy/tracing/span-exports.ts';
 import { maxAttemptSpans } from '#proxy/tracing/traced-request.ts';
 
@@ -8,8 +8,14 @@ const count = (value: number): string => value.toLocaleString('en-US');
 
 export const tracingRows = [
   [
-    'spans that wait for a collector, per data thread',
-    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all collectors of HTTPServers together, and each leaves as much free as it takes`,
+    'spans that wait for the collector of the proxy, per data thread',
+    `${count(proxyBatchLimits.maxQueueSize)}; of the second half, each owner of routes leaves as much free as it takes`,
+    'none',
+    'the spans of its further requests are dropped; `easegress_spans_dropped_total`',
+  ],
+  [
+    'spans that wait for the collector of an HTTPServer, per data thread',
+    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all of these together, and each leaves as much free as it takes`,
     `\`tracing.batchLimits.maxQueueSize\`, up to ${count(largestBatchLimits.maxQueueSize)}`,
     'the spans of further requests are dropped; `easegress_spans_dropped_total`',
   ],

@@ -22,12 +22,12 @@ export const accessLogLimits = {
   template: 4096,
   fields: 32,
   fieldTemplate: 256,
-  /** Characters of a line after which further variables are empty. */
+  /** Bytes of a line after which further variables are empty. */
   line: 64 * 1024,
   /** Bytes of a thread that may wait for standard output or the file. */
-  waiting: 1024 * 1024,
+  waiting: 2 * 1024 * 1024,
   /** The same for a collector. */
-  exporting: 4 * 1024 * 1024,
+  exporting: 6 * 1024 * 1024,
 } as const;
 
 export const plainVariables = [
@@ -84,6 +84,16 @@ export function parseTemplate(template: string): { readonly variables: TemplateV
     from = match.index + whole.length;
   }
   return { variables, rest: template.slice(from) };
+}
+
+/** The template of a tenant, whose lines say where they come from. */
+export function markedTemplate(namespace: string, template: string): string {
+  return `namespace=${namespace} ${template}`;
+}
+
+/** Whether its lines are meant to be JSON objects, apart from that mark. */
+export function isJsonTemplate(template: string): boolean {
+  return /^(?:namespace=[\w.-]+ )?\s*\{\s*"/.test(template);
 }
 
 export function isPlainVariable(name: string): name is PlainVariable {

@@ -59,5 +59,8 @@ export const usualBatchLimits = {
   exportTimeout: 30_000,
 } as const;
 
+/** For the collector of the proxy, whose queue all owners share. Each request to it costs as much as hundreds of spans. */
+export const proxyBatchLimits = { ...usualBatchLimits, maxQueueSize: 4096, maxExportBatchSize: 1024 } as const;
+
 /** Bounds the memory that one object can claim, and the time for which encoding a batch holds up a data thread. */
 export const largestBatchLimits = { maxQueueSize: 16_384, maxExportBatchSize: 2048 } as const;

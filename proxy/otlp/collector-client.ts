@@ -63,20 +63,43 @@ export function postingClient(
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         (isSecure ? requestSecurely : requestPlainly)(url, { method: 'POST', headers, agent, signal })
           .on('response', resolve)
-          .on('error', reject)
+          .on('error', (error) => reject(explained(error)))
           .end(bytes);
       });
       // The body is not logged: a tenant could otherwise read what any server responds.
       await new Promise((resolve) => response.on('error', resolve).on('close', resolve).resume());
       checkStatus(response.statusCode ?? 0, response.headers['retry-after']);
+      if (isWebPage(response)) {
+        throw new ExportError('the server responded with a web page; check the port and path of the collector', null);
+      }
     },
     close: () => agent.destroy(),
   };
 }
 
-function checkStatus(status: number, retryAfter: string | undefined): void {
+/** The web interfaces of tracing systems, and login pages, answer any path with 200. */
+function isWebPage({ statusCode, headers }: IncomingMessage): boolean {
+  return statusCode === 200 && /^text\/html/i.test(headers['content-type'] ?? '') && headers['content-length'] !== '0';
+}
+
+const noGrpc = 'the server does not speak gRPC; check the protocol and port';
+
+/** Node's own messages for a wrong port or scheme name only the parser that has failed. */
+function explained(error: NodeJS.ErrnoException): Error {
+  const { code = '', message } = error;
+  if (code.startsWith('HPE_')) {
+    return new ExportError('the server does not speak HTTP/1.1; port 4317 usually needs the protocol grpc', null);
+  }
+  if (code === 'ERR_HTTP2_ERROR') return new ExportError(noGrpc, 0);
+  const isPlain = /wrong version number|packet length too long/.test(message);
+  return isPlain ? new ExportError('the server does not speak TLS; start the endpoint with http://', null) : error;
+}
+
+function checkStatus(status: number, retryAfter = ''): void {
   if (status >= 200 && status < 300) return;
-  const wait = retryableStatuses.has(status) ? Math.max(0, Number(retryAfter) * 1000 || 0) : null;
+  // RFC 9110 10.2.3: seconds, or a date.
+  const asked = retryAfter.includes(' ') ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
+  const wait = retryableStatuses.has(status) ? Math.max(0, asked || 0) : null;
   throw new ExportError(`the collector responded with status ${status}`, wait);
 }
 
@@ -116,7 +139,7 @@ function grpcClient(collector: Collector, path: string, outbound: Outbound): Col
       } catch (error) {
         // A connection that has timed out may be dead without our knowing.
         close();
-        throw error instanceof Error && error.cause instanceof Error ? error.cause : error;
+        throw error instanceof Error ? explained(error.cause instanceof Error ? error.cause : error) : error;
       }
       checkCall(fields);
     },
@@ -130,11 +153,22 @@ function framed(message: Uint8Array, isCompressed: boolean): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
+/** Those that a person can do something about. */
+const codeNames = new Map([
+  [7, ' (permission denied)'],
+  [8, ' (resource exhausted)'],
+  [12, ' (it has no receiver for this signal)'],
+  [16, ' (unauthenticated)'],
+]);
+
 function checkCall(fields: IncomingHttpHeaders): void {
   if (fields[':status'] === undefined) throw new ExportError('the collector closed the connection', 0);
   checkStatus(Number(fields[':status']), fields['retry-after']);
   const code = Number(fields['grpc-status']);
   if (code === 0) return;
-  if (Number.isNaN(code)) throw new ExportError('the server does not speak gRPC; check the protocol and port', null);
-  throw new ExportError(`the collector responded with gRPC status ${code}`, retryableCodes.has(code) ? 0 : null);
+  if (Number.isNaN(code)) throw new ExportError(noGrpc, null);
+  throw new ExportError(
+    `the collector responded with gRPC status ${code}${codeNames.get(code) ?? ''}`,
+    retryableCodes.has(code) ? 0 : null,
+  );
 }

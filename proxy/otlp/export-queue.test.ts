@@ -53,6 +53,26 @@ it('repeats a batch after 503, drops one after 400, and reports each change once
   expect(seen).toEqual({ sent: 3, dropped: 4, troubles: ['the collector responded with status 400', null] });
 });
 
+it('sends a batch that is too large in parts', async () => {
+  using server = await serveLocally((request, response) => {
+    void text(request).then((body) => response.writeHead(body.length > 2 ** 20 ? 413 : 200).end());
+  });
+  const { queue, seen } = queueTo({ url: `http://127.0.0.1:${server.port}` }, { maxExportBatchSize: 4 });
+  for (let i = 0; i < 4; i++) queue.add('a'.repeat(400_000));
+  await queue.close(10_000);
+  expect(seen).toEqual({ sent: 4, dropped: 0, troubles: [] });
+});
+
+it.each([
+  ['http', 'responded with a web page'],
+  ['https', 'does not speak TLS'],
+])('says what is wrong if the endpoint is a web server, by %s', async (scheme, message) => {
+  using server = await serveLocally((_, response) => response.setHeader('content-type', 'text/html').end('<html>'));
+  const { seen, send } = queueTo({ url: `${scheme}://127.0.0.1:${server.port}` });
+  await send('a');
+  expect(seen).toEqual({ sent: 0, dropped: 1, troubles: [expect.stringContaining(message)] });
+});
+
 it('stays bounded while the collector is silent, and closes in time', async () => {
   using server = await serveLocally(() => {});
   const { queue, seen } = queueTo({ url: `http://127.0.0.1:${server.port}` });
@@ -91,7 +111,11 @@ it('reads the status of gRPC calls, and connects again after the collector has c
   await send('b');
   await queue.close(0);
   server.close();
-  expect(seen).toEqual({ sent: 1, dropped: 1, troubles: ['the collector responded with gRPC status 16'] });
+  expect(seen).toEqual({
+    sent: 1,
+    dropped: 1,
+    troubles: ['the collector responded with gRPC status 16 (unauthenticated)'],
+  });
 });
 
 it('gives up on a gRPC call to a port that speaks HTTP/1.1', async () => {

@@ -20,6 +20,10 @@ export interface BatchLimits {
 export interface ExportParts<T> {
   readonly client: CollectorClient;
   readonly limits: BatchLimits;
+  /** A batch that is larger when encoded is sent in halves. */
+  readonly maxBytes?: number | undefined;
+  /** Called when a batch leaves the queue. */
+  readonly taken?: (batch: readonly T[]) => void;
   /** It may load its library first. */
   readonly encode: (batch: T[]) => Uint8Array | Promise<Uint8Array>;
   /** Numbers of items. */
@@ -28,6 +32,8 @@ export interface ExportParts<T> {
   readonly troubled: (error: Error | null) => void;
 }
 
+/** Some vendors and reverse proxies refuse more than a megabyte, and gRPC servers more than four. */
+const usualMaxBytes = 1_000_000;
 const firstWaitMs = 250;
 const longestWaitMs = 5000;
 
@@ -95,13 +101,23 @@ export class ExportQueue<T> {
   }
 
   private async sendBatch(): Promise<void> {
-    const { encode, counted } = this.parts;
-    if (this.closed.signal.aborted) return counted(0, this.items.splice(0).length);
+    if (this.closed.signal.aborted) return this.parts.counted(0, this.items.splice(0).length);
     const batch = this.items.splice(0, this.batchSize);
+    this.parts.taken?.(batch);
+    await this.send(batch);
+  }
+
+  private async send(batch: T[]): Promise<void> {
+    const { encode, counted, maxBytes = usualMaxBytes } = this.parts;
     try {
       // The request that has filled the batch does not wait for its encoding.
       await nextTurn();
-      await this.deliver(await encode(batch));
+      const body = await encode(batch);
+      if (body.length > maxBytes && batch.length > 1) {
+        await this.send(batch.slice(0, batch.length >> 1));
+        return await this.send(batch.slice(batch.length >> 1));
+      }
+      await this.deliver(body);
       counted(batch.length, 0);
       this.report(null);
     } catch (error) {

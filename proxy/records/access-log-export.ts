@@ -4,6 +4,8 @@
 import { accessLogLimits } from '#proxy/contract/access-log.ts';
 import type { Collector } from '#proxy/contract/collector.ts';
 import { type ExportParts, ExportQueue } from '#proxy/otlp/export-queue.ts';
+import { QueueShares } from '#proxy/process/queue-shares.ts';
+import type { TextBytes } from '#proxy/process/text-bytes.ts';
 import type { RequestRecord } from './record.ts';
 
 export interface LogExport {
@@ -24,28 +26,38 @@ const limits = { maxQueueSize: 16_384, maxExportBatchSize: 256, batchTimeout: 10
 export class LogExporter {
   private readonly parts: Parts;
   private readonly queue: ExportQueue<QueuedLine>;
+  private readonly shares = new QueueShares(accessLogLimits.exporting);
   private queuedBytes = 0;
 
   constructor(parts: Parts) {
     this.parts = parts;
-    this.queue = new ExportQueue({ ...parts, limits, encode: (batch) => this.encode(batch) });
+    this.queue = new ExportQueue({
+      ...parts,
+      limits,
+      taken: (batch) => this.taken(batch),
+      encode: (batch) => this.encode(batch),
+    });
   }
 
-  add(record: RequestRecord, json: string): void {
-    if (this.queue.isFull || this.queuedBytes + json.length > accessLogLimits.exporting) {
+  add(record: RequestRecord, json: TextBytes): void {
+    if (this.queue.isFull || !this.shares.take(record.owner, json.length, this.queuedBytes)) {
       this.parts.counted(0, 1);
       return;
     }
     this.queuedBytes += json.length;
-    this.queue.add({ json, isSampled: record.isSampled });
+    this.queue.add({ json: json.toString(), isSampled: record.isSampled });
   }
 
   close(): Promise<void> {
     return this.queue.close(2000);
   }
 
-  private async encode(batch: readonly QueuedLine[]): Promise<Uint8Array> {
+  private taken(batch: readonly QueuedLine[]): void {
     for (const { json } of batch) this.queuedBytes -= json.length;
+    this.shares.renew();
+  }
+
+  private async encode(batch: readonly QueuedLine[]): Promise<Uint8Array> {
     const { encodeLogs } = await import('./access-log-otlp.ts');
     return encodeLogs(batch, this.parts);
   }

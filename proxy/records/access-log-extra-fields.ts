@@ -2,27 +2,32 @@
 // gateway or of the log pipeline behind it.
 
 import { type AccessLogContent, accessLogLimits } from '#proxy/contract/access-log.ts';
-import { escapeJson, quoteJson } from './access-log-escape.ts';
+import { fixed } from '#proxy/process/text-bytes.ts';
+import { escaped, type LogLine } from './access-log-line.ts';
 import { compileTemplate } from './access-log-text.ts';
 import type { RequestRecord } from './record.ts';
 
-/** Returns `,"name":"value"` for each field whose value is not empty. */
-export type ExtraFields = (record: RequestRecord) => string;
+/** Adds `,"name":"value"` for each field whose value is not empty. */
+export type ExtraFields = (line: LogLine, record: RequestRecord) => void;
+
+const quote = fixed('"');
 
 /** Null if there are no fields. */
 export function compileFields(fields: Readonly<Record<string, string>>, prefix: string): ExtraFields | null {
   const compiled = Object.entries(fields).map(([name, template]) => ({
-    start: `,${quoteJson(prefix + name)}:"`,
-    render: compileTemplate(template, escapeJson, escapeJson),
+    start: fixed(`,"${escaped(prefix + name, 'json')}":"`),
+    write: compileTemplate(template, (text) => escaped(text, 'json')),
   }));
   if (compiled.length === 0) return null;
-  return (record) => {
-    let line = '';
-    for (const { start, render } of compiled) {
-      const value = line.length < accessLogLimits.line ? render(record) : '';
-      if (value !== '') line += `${start}${value}"`;
+  return (line, record) => {
+    for (const { start, write } of compiled) {
+      const { length } = line;
+      if (length >= accessLogLimits.line) return;
+      line.fixed(start);
+      write(line, record);
+      if (line.length === length + start.length) line.length = length;
+      else line.fixed(quote);
     }
-    return line;
   };
 }
 
@@ -35,14 +40,14 @@ interface Compiled {
 const compiledFields = new WeakMap<object, Compiled>();
 
 /** The fields of the request's owner and path. */
-export function routeFields(record: RequestRecord): string {
+export function writeRouteFields(line: LogLine, record: RequestRecord): void {
   const inherited = record.ownerLog?.fields;
   const own = record.pathLog?.fields ?? inherited;
-  if (own === undefined) return '';
+  if (own === undefined) return;
   let known = compiledFields.get(own);
   if (known === undefined || known.inherited !== inherited) {
     known = { inherited, fields: compileFields({ ...inherited, ...own }, 'easegress.field.') };
     compiledFields.set(own, known);
   }
-  return known.fields?.(record) ?? '';
+  known.fields?.(line, record);
 }

@@ -2,113 +2,143 @@
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { sameName } from '#proxy/exchange/headers.ts';
-import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
-import { escapeText } from './access-log-escape.ts';
+import type { PipelineTrace, TraceStep } from '#proxy/pipeline/trace.ts';
+import { fixed } from '#proxy/process/text-bytes.ts';
+import type { LogLine } from './access-log-line.ts';
 import type { RequestRecord } from './record.ts';
 
-const maxText = 512;
 const maxHeaders = 8192;
 
-/** A text that a client chose, cut at 512 characters as Easegress cuts the URI. */
-export function short(text: string): string {
-  return cut(text, maxText);
-}
+const texts = {
+  zone: fixed('Z'),
+  point: fixed('.'),
+  micros: fixed('us'),
+  millis: fixed('ms'),
+  seconds: fixed('s'),
+  pipeline: fixed('pipeline('),
+  noStep: fixed('): <empty>'),
+  firstStep: fixed('): '),
+  nextStep: fixed(')->'),
+  open: fixed('('),
+  comma: fixed(','),
+  close: fixed(')'),
+  nextTag: fixed(' | '),
+  duration: fixed('#duration: '),
+  space: fixed(' '),
+  colon: fixed(': '),
+};
 
 export function userAgent(record: RequestRecord): string {
-  return short(record.requestHeaders.get('user-agent') ?? '');
-}
-
-function cut(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most)}...`;
-}
-
-const digitTexts = Array.from({ length: 1000 }, (_, value) => String(value).padStart(3, '0'));
-
-/** For a whole number from 0 to 999. */
-export function threeDigits(value: number): string {
-  return digitTexts[value] as string;
+  return record.requestHeaders.get('user-agent') ?? '';
 }
 
 let secondOfText = Number.NaN;
-let textOfSecond = '';
+let textOfSecond = fixed('');
 
 /** RFC 3339 in UTC with milliseconds. The text of a second is made once. */
-export function formatTime(ms: number): string {
+export function writeTime(line: LogLine, ms: number): void {
   const whole = Math.floor(ms);
   const second = Math.floor(whole / 1000);
   if (second !== secondOfText) {
     secondOfText = second;
-    textOfSecond = new Date(second * 1000).toISOString().slice(0, 20);
+    textOfSecond = fixed(new Date(second * 1000).toISOString().slice(0, 20));
   }
-  return `${textOfSecond}${threeDigits(whole - second * 1000)}Z`;
+  line.fixed(textOfSecond);
+  line.digits(whole - second * 1000, 3);
+  line.fixed(texts.zone);
 }
-
-/** Texts of the spans below 100 ms: by microseconds below 1 ms, then by tenths of a millisecond. */
-const spanTexts = Array.from({ length: 2002 }, () => '');
 
 /** `12us`, `1.2ms`, `3.4s`. Only whole numbers are printed: turning a fraction into text costs five times as much. */
-export function formatSpan(ms: number): string {
-  if (ms < 1) return (spanTexts[Math.max(0, Math.round(ms * 1000))] ||= `${Math.max(0, Math.round(ms * 1000))}us`);
-  if (ms < 100) return (spanTexts[1001 + Math.round(ms * 10)] ||= `${tenths(ms)}ms`);
-  return ms < 1000 ? `${tenths(ms)}ms` : `${tenths(ms / 1000)}s`;
-}
-
-function tenths(value: number): string {
-  const all = Math.round(value * 10);
-  const rest = all % 10;
-  return rest === 0 ? String(all / 10) : `${(all - rest) / 10}.${rest}`;
-}
-
-/** `pipeline(line): add(2us)->send(clientError,11.8ms)`. Names are escaped one by one, which spares a copy of the text. */
-export function formatTrace(trace: PipelineTrace, escape = escapeText): string {
-  let line = `pipeline(${escape(trace.pipeline)}`;
-  let before = '): ';
-  for (const { node, result, durationMs } of trace.steps) {
-    line += before + escape(node);
-    line += (result === '' ? '(' : `(${escape(result)},`) + formatSpan(durationMs);
-    before = ')->';
+export function writeSpan(line: LogLine, ms: number): void {
+  if (ms < 1) {
+    line.number(Math.max(0, Math.round(ms * 1000)));
+    line.fixed(texts.micros);
+    return;
   }
-  return trace.steps.length === 0 ? `${line}): <empty>` : `${line})`;
+  const tenths = Math.round((ms < 1000 ? ms : ms / 1000) * 10);
+  const whole = Math.floor(tenths / 10);
+  line.number(whole);
+  if (tenths !== whole * 10) {
+    line.fixed(texts.point);
+    line.digits(tenths - whole * 10, 1);
+  }
+  line.fixed(ms < 1000 ? texts.millis : texts.seconds);
+}
+
+/** A duration to the microsecond: in milliseconds with 3 decimals, or in seconds with 6. */
+export function writeDuration(line: LogLine, ms: number, decimals: 3 | 6): void {
+  const micros = Math.max(0, Math.round(ms * 1000));
+  const unit = decimals === 3 ? 1000 : 1_000_000;
+  const whole = Math.floor(micros / unit);
+  line.number(whole);
+  line.fixed(texts.point);
+  line.digits(micros - whole * unit, decimals);
+}
+
+/** `pipeline(line): add(2us)->send(clientError,11.8ms)`. */
+export function writeTrace(line: LogLine, { pipeline, steps }: PipelineTrace): void {
+  line.fixed(texts.pipeline);
+  line.value(pipeline);
+  for (let i = 0; i < steps.length; i++) {
+    const { node, result, durationMs } = steps[i] as TraceStep;
+    line.fixed(i === 0 ? texts.firstStep : texts.nextStep);
+    line.value(node);
+    line.fixed(texts.open);
+    if (result !== '') {
+      line.value(result);
+      line.fixed(texts.comma);
+    }
+    writeSpan(line, durationMs);
+  }
+  line.fixed(steps.length === 0 ? texts.noStep : texts.close);
 }
 
 /** Easegress's tags: traces, upstream calls, filter remarks, and why the gateway generated the response. */
-export function formatTags(record: RequestRecord, escape = escapeText): string {
-  let tags = '';
-  for (const trace of record.traces) tags = joinTag(tags, formatTrace(trace, escape));
+export function writeTags(line: LogLine, record: RequestRecord): void {
+  const start = line.length;
+  for (const trace of record.traces) {
+    separateTags(line, start);
+    writeTrace(line, trace);
+  }
   for (const { title, endpoint, durationMs } of record.upstreams) {
-    tags = joinTag(tags, `${escape(title)}#duration: ${formatSpan(durationMs)} ${escape(endpoint)}`);
+    separateTags(line, start);
+    line.value(title);
+    line.fixed(texts.duration);
+    writeSpan(line, durationMs);
+    line.fixed(texts.space);
+    line.value(endpoint);
   }
-  for (const tag of record.tags) tags = joinTag(tags, escape(tag));
-  if (record.error !== null) {
-    const detail = record.errorDetail === '' ? '' : `: ${escape(short(record.errorDetail))}`;
-    tags = joinTag(tags, `${record.errorLayer}: ${record.error}${detail}`);
+  for (const tag of record.tags) {
+    separateTags(line, start);
+    line.value(tag);
   }
-  return tags;
+  if (record.error === null) return;
+  separateTags(line, start);
+  line.value(record.errorLayer);
+  line.fixed(texts.colon);
+  line.value(record.error);
+  if (record.errorDetail === '') return;
+  line.fixed(texts.colon);
+  line.short(record.errorDetail);
 }
 
-function joinTag(tags: string, tag: string): string {
-  return tags === '' ? tag : `${tags} | ${tag}`;
+function separateTags(line: LogLine, start: number): void {
+  if (line.length > start) line.fixed(texts.nextTag);
 }
 
 const secretNames = ['authorization', 'proxy-authorization', 'cookie', 'set-cookie'];
 const secretParts = ['token', 'secret', 'password', 'api-key', 'apikey', 'session', 'credential', 'signature'];
 
 /** `Name: value, …`; values that may be credentials are left out. */
-export function formatHeaders(headers: HeaderList | null, escape = escapeText): string {
-  if (headers === null) return '';
-  let line = '';
-  for (let i = 0; i < headers.length; i++) {
-    const name = headers.names[i] as string;
-    if (line !== '') line += ', ';
-    line += `${name}: ${isSecret(name) ? '***' : (headers.values[i] as string)}`;
-  }
-  return escape(cut(line, maxHeaders));
+export function writeHeaders(line: LogLine, headers: HeaderList | null): void {
+  if (headers === null) return;
+  const fields = headers.names.map((name, i) => `${name}: ${isSecret(name) ? '***' : (headers.values[i] as string)}`);
+  line.short(fields.join(', '), maxHeaders);
 }
 
-/** The values of one header, not yet escaped; `` if there is none. */
-export function formatHeader(headers: HeaderList | null, lower: string): string {
-  if (headers?.has(lower) !== true) return '';
-  return isSecret(lower) ? '***' : short(headers.getAll(lower).join(', '));
+/** The values of one header, if there are any. */
+export function writeHeader(line: LogLine, headers: HeaderList | null, lower: string): void {
+  if (headers?.has(lower) === true) line.short(isSecret(lower) ? '***' : headers.getAll(lower).join(', '));
 }
 
 function isSecret(name: string): boolean {

@@ -1,53 +1,183 @@
-// Access-log lines as JSON, with OpenTelemetry's names for what it has names for and `easegress.*` for the rest.
-// Built by hand from escaped pieces: a third of the cost of JSON.stringify over an object made for it, and ASCII only.
-// The cost grows with the number of pieces, so quotes belong to the constant ones, and those of a route are joined once.
+// Access-log lines as JSON in ASCII, with OpenTelemetry's names for what it has names for and `easegress.*` for the rest.
+// The cost grows with the number of pieces, so quotes belong to the fixed ones, and those of a route are joined once.
 
-import { escapeJson } from './access-log-escape.ts';
-import { formatTime, formatTrace, short, threeDigits, userAgent } from './access-log-fields.ts';
+import { fixed, type FixedText } from '#proxy/process/text-bytes.ts';
+import { type ExtraFields, writeRouteFields } from './access-log-extra-fields.ts';
+import { userAgent, writeDuration, writeTime, writeTrace } from './access-log-fields.ts';
+import { escaped, type LogLine, longestValue } from './access-log-line.ts';
 import type { RequestRecord } from './record.ts';
 
-/** One line without its end. `more` are further members, each with a comma before it. */
-export function formatJson(record: RequestRecord, more = ''): string {
-  const { peer, realIp, scheme, version } = record;
-  const target = escapeJson(short(record.target));
-  const query = target.indexOf('?');
-  const client = escapeJson(realIp);
-  let line = `{"timestamp":"${formatTime(record.time)}`;
-  line +=
-    record.method === 'GET'
-      ? '","http.request.method":"GET'
-      : `","http.request.method":"${escapeJson(short(record.method))}`;
-  if (scheme === 'https') line += '","url.scheme":"https","url.path":"';
-  else if (scheme === 'http') line += '","url.scheme":"http","url.path":"';
-  else line += `","url.scheme":"${escapeJson(short(scheme))}","url.path":"`;
-  line += query === -1 ? target : `${target.slice(0, query)}","url.query":"${target.slice(query + 1)}`;
-  line += `","server.address":"${escapeJson(short(record.authority))}","server.port":${peer.localPort}`;
-  line += `,"client.address":"${client}","network.peer.address":"${peer.address === realIp ? client : escapeJson(peer.address)}`;
-  line += `","network.peer.port":${peer.port},"network.protocol.name":"http","network.protocol.version":"`;
-  line += version === '1.1' || version === '2' ? version : escapeJson(version);
-  line += `","http.response.status_code":${record.status},"http.server.request.duration":${seconds(record.durationMs)}`;
-  line += `,"http.request.size":${record.bytesIn},"http.response.size":${record.bytesOut}`;
-  const agent = userAgent(record);
-  if (agent !== '') line += `,"user_agent.original":"${escapeJson(agent)}"`;
-  if (record.error !== null) {
-    line += `,"error.type":"${record.error}","easegress.layer":"${record.errorLayer}"`;
-    if (record.errorDetail !== '') line += `,"error.message":"${escapeJson(short(record.errorDetail))}"`;
+const before = {
+  timestamp: fixed('{"timestamp":"'),
+  method: fixed('","http.request.method":"'),
+  scheme: fixed('","url.scheme":"'),
+  path: fixed('","url.path":"'),
+  pathOfGet: fixed('","http.request.method":"GET","url.scheme":"http","url.path":"'),
+  pathOfSecureGet: fixed('","http.request.method":"GET","url.scheme":"https","url.path":"'),
+  query: fixed('","url.query":"'),
+  serverAddress: fixed('","server.address":"'),
+  serverPort: fixed('","server.port":'),
+  clientAddress: fixed(',"client.address":"'),
+  peerAddress: fixed('","network.peer.address":"'),
+  peerPort: fixed('","network.peer.port":'),
+  version: fixed(',"network.protocol.name":"http","network.protocol.version":"'),
+  status: fixed('","http.response.status_code":'),
+  duration: fixed(',"http.server.request.duration":'),
+  bytesIn: fixed(',"http.request.size":'),
+  bytesOut: fixed(',"http.response.size":'),
+  userAgent: fixed(',"user_agent.original":"'),
+  error: fixed(',"error.type":"'),
+  layer: fixed('","easegress.layer":"'),
+  message: fixed('","error.message":"'),
+  traceId: fixed(',"trace_id":"'),
+  spanId: fixed(',"span_id":"'),
+  requestId: fixed(',"easegress.request_id":"'),
+  firstTrace: fixed(',"easegress.trace":["'),
+  firstTag: fixed(',"easegress.tags":["'),
+  nextText: fixed('","'),
+  firstCall: fixed(',"easegress.upstreams":[{"upstream":"'),
+  nextCall: fixed('},{"upstream":"'),
+  callEndpoint: fixed('","endpoint":"'),
+  callStatus: fixed('","status":'),
+  callDuration: fixed(',"duration":'),
+  callError: fixed(',"error":"'),
+  sampleRate: fixed(',"easegress.sample_rate":'),
+};
+const after = { text: fixed('"'), texts: fixed('"]'), calls: fixed('}]'), line: fixed('}') };
+
+/** One line without its end. `fields` are those of the proxy. */
+export function writeJson(line: LogLine, record: RequestRecord, sampleRate: number, fields: ExtraFields | null): void {
+  line.begin('json');
+  writeRequest(line, record);
+  writeOutcome(line, record);
+  writeOptional(line, before.traceId, record.traceId);
+  writeOptional(line, before.spanId, record.spanId);
+  writeRoute(line, record);
+  writeFlow(line, record);
+  writeCalls(line, record);
+  if (sampleRate < 1) {
+    line.fixed(before.sampleRate);
+    line.number(sampleRate);
   }
-  if (record.traceId !== '') line += `,"trace_id":"${record.traceId}"`;
-  if (record.spanId !== '') line += `,"span_id":"${record.spanId}"`;
-  const route = routeText(record);
-  line += route.start;
-  if (record.requestId !== '') line += `,"easegress.request_id":"${escapeJson(record.requestId)}"`;
-  return `${line}${route.end}${traceFields(record)}${more}}`;
+  fields?.(line, record);
+  writeRouteFields(line, record);
+  line.fixed(after.line);
+}
+
+function writeRequest(line: LogLine, record: RequestRecord): void {
+  const { peer } = record;
+  line.fixed(before.timestamp);
+  writeTime(line, record.time);
+  writeMethodAndScheme(line, record);
+  writeTarget(line, record.target);
+  line.fixed(before.serverAddress);
+  line.short(record.authority);
+  line.fixed(before.serverPort);
+  line.number(peer.localPort);
+  line.fixed(before.clientAddress);
+  line.value(record.realIp);
+  line.fixed(before.peerAddress);
+  line.value(peer.address);
+  line.fixed(before.peerPort);
+  line.number(peer.port);
+  line.fixed(before.version);
+  line.value(record.version);
+}
+
+function writeMethodAndScheme(line: LogLine, { method, scheme }: RequestRecord): void {
+  if (method === 'GET' && scheme === 'https') return line.fixed(before.pathOfSecureGet);
+  if (method === 'GET' && scheme === 'http') return line.fixed(before.pathOfGet);
+  line.fixed(before.method);
+  line.short(method);
+  line.fixed(before.scheme);
+  line.short(scheme);
+  line.fixed(before.path);
+}
+
+/** Path and query are cut as a whole. */
+function writeTarget(line: LogLine, target: string): void {
+  const query = target.indexOf('?');
+  if (query === -1 || query >= longestValue) return line.short(target);
+  line.value(target.slice(0, query));
+  line.fixed(before.query);
+  line.short(target.slice(query + 1), longestValue - query - 1);
+}
+
+function writeOutcome(line: LogLine, record: RequestRecord): void {
+  line.fixed(before.status);
+  line.number(record.status);
+  line.fixed(before.duration);
+  writeDuration(line, record.durationMs, 6);
+  line.fixed(before.bytesIn);
+  line.number(record.bytesIn);
+  line.fixed(before.bytesOut);
+  line.number(record.bytesOut);
+  writeOptional(line, before.userAgent, userAgent(record));
+  if (record.error === null) return;
+  line.fixed(before.error);
+  line.value(record.error);
+  line.fixed(before.layer);
+  line.value(record.errorLayer);
+  if (record.errorDetail !== '') line.fixed(before.message);
+  line.short(record.errorDetail);
+  line.fixed(after.text);
+}
+
+function writeOptional(line: LogLine, name: FixedText, text: string): void {
+  if (text === '') return;
+  line.fixed(name);
+  line.short(text);
+  line.fixed(after.text);
+}
+
+function writeRoute(line: LogLine, record: RequestRecord): void {
+  const { start, end } = routeText(record);
+  line.fixed(start);
+  writeOptional(line, before.requestId, record.requestId);
+  line.fixed(end);
+}
+
+function writeFlow(line: LogLine, { traces, tags }: RequestRecord): void {
+  let next = before.firstTrace;
+  for (const trace of traces) {
+    line.fixed(next);
+    writeTrace(line, trace);
+    next = before.nextText;
+  }
+  if (traces.length > 0) line.fixed(after.texts);
+  next = before.firstTag;
+  for (const tag of tags) {
+    line.fixed(next);
+    line.value(tag);
+    next = before.nextText;
+  }
+  if (tags.length > 0) line.fixed(after.texts);
+}
+
+function writeCalls(line: LogLine, { upstreams }: RequestRecord): void {
+  let next = before.firstCall;
+  for (const call of upstreams) {
+    line.fixed(next);
+    line.value(call.title);
+    line.fixed(before.callEndpoint);
+    line.value(call.endpoint);
+    line.fixed(before.callStatus);
+    line.number(call.status);
+    line.fixed(before.callDuration);
+    writeDuration(line, call.durationMs, 6);
+    writeOptional(line, before.callError, call.error ?? '');
+    next = before.nextCall;
+  }
+  if (upstreams.length > 0) line.fixed(after.calls);
 }
 
 interface RouteText extends Pick<RequestRecord, 'listener' | 'owner' | 'pipelineTitle'> {
   /** The members before the request's ID, and those after it. */
-  readonly start: string;
-  readonly end: string;
+  readonly start: FixedText;
+  readonly end: FixedText;
 }
 
-/** At this number of texts, about 8 MiB, the cache is cleared and refilled on use. */
+/** At this number of texts, about 12 MiB, the cache is cleared and refilled on use. */
 const maxRoutes = 16_384;
 /** By rule, then by the index of the path. */
 const routes = new Map<string, Map<number, RouteText>>();
@@ -60,41 +190,14 @@ function routeText({ listener, owner, rule, pathIndex, pipelineTitle }: RequestR
     routes.clear();
     routeCount = 1;
   }
-  // Unlike `+`, join() makes one flat string.
-  const start = [',"easegress.listener":"', escapeJson(listener), '"'].join('');
-  const end = [
-    owner === '' ? '' : `,"easegress.owner":"${escapeJson(owner)}"`,
-    rule === '' ? '' : `,"easegress.rule":"${escapeJson(rule)}","easegress.path":${pathIndex}`,
-    pipelineTitle === '' ? '' : `,"easegress.pipeline":"${escapeJson(pipelineTitle)}"`,
-  ].join('');
+  const start = fixed(`,"easegress.listener":"${escaped(listener, 'json')}"`);
+  const path = rule === '' ? '' : `,"easegress.path":${pathIndex}`;
+  const end = fixed(member('owner', owner) + member('rule', rule) + path + member('pipeline', pipelineTitle));
   const text = { listener, owner, pipelineTitle, start, end };
   routes.set(rule, (routes.get(rule) ?? new Map<number, RouteText>()).set(pathIndex, text));
   return text;
 }
 
-function traceFields({ traces, tags, upstreams }: RequestRecord): string {
-  let line = '';
-  let before = ',"easegress.trace":["';
-  for (const trace of traces) {
-    line += before + formatTrace(trace, escapeJson);
-    before = '","';
-  }
-  if (traces.length > 0) line += '"]';
-  if (tags.length > 0) line += `,"easegress.tags":["${tags.map(escapeJson).join('","')}"]`;
-  before = ',"easegress.upstreams":[{"upstream":"';
-  for (const call of upstreams) {
-    line += `${before}${escapeJson(call.title)}","endpoint":"${escapeJson(call.endpoint)}`;
-    line += `","status":${call.status},"duration":${seconds(call.durationMs)}`;
-    if (call.error !== null) line += `,"error":"${call.error}"`;
-    before = '},{"upstream":"';
-  }
-  return upstreams.length === 0 ? line : `${line}}]`;
-}
-
-/** Seconds with microseconds, by whole numbers: turning a fraction into text costs five times as much. */
-function seconds(ms: number): string {
-  const micros = Math.round(ms * 1000);
-  const millis = Math.floor(micros / 1000);
-  const whole = Math.floor(millis / 1000);
-  return (whole === 0 ? '0.' : `${whole}.`) + threeDigits(millis - whole * 1000) + threeDigits(micros - millis * 1000);
+function member(name: string, text: string): string {
+  return text === '' ? '' : `,"easegress.${name}":"${escaped(text, 'json')}"`;
 }

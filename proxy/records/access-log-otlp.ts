@@ -25,7 +25,7 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   const resource = resourceFromAttributes(target.resource);
   const hrTimeObserved = hrTimeOf(Date.now());
   const records = batch.map(({ json, isSampled }): LogRecord => {
-    // formatJson has written it.
+    // writeJson has written it.
     const line = JSON.parse(json, json.includes('\\u00') ? asUtf8 : undefined) as Line;
     const { timestamp, trace_id: traceId, span_id: spanId = '', ...attributes } = line;
     const status = attributes['http.response.status_code'];

@@ -3,9 +3,9 @@ import { accessLogLimits, plainVariables } from '#proxy/contract/access-log.ts';
 import { connectionRecord } from '#proxy/data-plane/connection-record.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { pageBytes, SeriesPages, threadCell } from '#proxy/process/series.ts';
+import { formatText, lineOf } from '#test/support/log-lines.ts';
 import { AccessLog, type AccessLogOptions } from './access-log.ts';
 import { LogExporter } from './access-log-export.ts';
-import { formatText } from './access-log-text.ts';
 import type { RequestRecord } from './record.ts';
 
 const peer = { address: '192.0.2.1', port: 1, localAddress: '192.0.2.2', localPort: 2 };
@@ -27,7 +27,7 @@ function record(facts: Partial<RequestRecord> = {}): RequestRecord {
 function logged(options: Partial<AccessLogOptions>, ...requests: Partial<RequestRecord>[]) {
   const lines: string[] = [];
   const cells = new SeriesPages(new SharedArrayBuffer(pageBytes)).thread;
-  const writer = { line: (line: string) => void lines.push(line) };
+  const writer: AccessLogOptions['writer'] = { line: (line) => void lines.push(line.toString()) };
   const log = new AccessLog({ format: 'json', writer, cells, random: () => 0.5, ...options });
   for (const facts of requests) log.add(record(facts));
   return { lines, sampledOut: cells.cells[cells.base + threadCell.logLinesSampledOut] };
@@ -173,7 +173,7 @@ describe('hostile values', () => {
 });
 
 describe('the export', () => {
-  it('holds a bounded number of bytes, and counts every record as sent or dropped', async () => {
+  it('holds a bounded number of bytes, keeps room for other owners, and counts every record as sent or dropped', async () => {
     const counts = { sent: 0, dropped: 0 };
     const exporter = new LogExporter({
       collector: { protocol: 'http/protobuf', url: 'http://collector.test', headers: {}, gzip: false },
@@ -186,10 +186,11 @@ describe('the export', () => {
       troubled: () => undefined,
     });
     const [line = ''] = logged({}, { tags: ['x'.repeat(100_000)] }).lines;
-    for (let i = 0; i < 100; i++) exporter.add(record(), line);
-    const fitting = Math.floor(accessLogLimits.exporting / line.length);
-    expect(counts).toEqual({ sent: 0, dropped: 100 - fitting });
+    for (let i = 0; i < 100; i++) exporter.add(record({ owner: 'noisy' }), lineOf(line));
+    const { dropped } = counts;
+    expect(((100 - dropped) * line.length) / accessLogLimits.exporting).toBeCloseTo(0.75, 1);
+    exporter.add(record({ owner: 'quiet' }), lineOf(line));
     await exporter.close();
-    expect(counts.sent + counts.dropped).toBe(100);
+    expect(counts).toEqual({ sent: 101 - dropped, dropped });
   });
 });

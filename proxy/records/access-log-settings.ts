@@ -92,6 +92,7 @@ export const accessLogFlags = {
 type Flags = z.infer<z.ZodObject<typeof accessLogFlags>> & {
   readonly name: string;
   readonly logFormat: 'json' | 'text';
+  readonly otel?: { readonly resource: Readonly<Record<string, string>> };
 };
 
 /** Names of the gateway's own fields. */
@@ -153,7 +154,8 @@ function rotationFault({ accessLog, accessLogMaxSize, accessLogMaxFiles }: Flags
 }
 
 /** Messages repeat neither the URL nor the headers, because both may hold secrets. */
-function exportOf({ accessLogOtlp, accessLogOtlpProtocol, accessLogOtlpHeaders, name }: Flags): LogExport | null {
+function exportOf(flags: Flags): LogExport | null {
+  const { accessLogOtlp, accessLogOtlpProtocol, accessLogOtlpHeaders, name, otel } = flags;
   if (accessLogOtlp === '') {
     if (accessLogOtlpProtocol === null && accessLogOtlpHeaders === '') return null;
     throw new SettingsError('--access-log-otlp-protocol and -headers have no effect without --access-log-otlp');
@@ -167,7 +169,7 @@ function exportOf({ accessLogOtlp, accessLogOtlpProtocol, accessLogOtlpHeaders, 
   const protocol = accessLogOtlpProtocol ?? (new URL(url).port === '4317' ? 'grpc' : 'http/protobuf');
   return {
     collector: { url, protocol, headers: headersOf(accessLogOtlpHeaders), gzip: true },
-    resource: { 'service.name': 'easegress', 'service.instance.id': name },
+    resource: { 'service.name': 'easegress', 'service.instance.id': name, ...otel?.resource },
   };
 }
 

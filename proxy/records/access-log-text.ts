@@ -1,66 +1,109 @@
-// Access-log lines in Easegress's format: a text with {{Variables}}, compiled once per format. Pure: the line goes
-// back to the caller, who batches and writes it.
+// Access-log lines in Easegress's format: a text with {{Variables}}, compiled once per format.
 
-import { accessLogLimits, parseTemplate } from '#proxy/contract/access-log.ts';
-import { escapeJson, escapeText } from './access-log-escape.ts';
-import { formatSpan, formatTags, formatTime, short, userAgent } from './access-log-fields.ts';
-import { type Escape, hostPort, type Piece, pieceOf, protocolOf } from './access-log-variables.ts';
+import { accessLogLimits, isJsonTemplate, parseTemplate } from '#proxy/contract/access-log.ts';
+import { fixed } from '#proxy/process/text-bytes.ts';
+import { userAgent, writeSpan, writeTags, writeTime } from './access-log-fields.ts';
+import { escaped, type Escapes, type LogLine } from './access-log-line.ts';
+import { type Piece, pieceOf, writePeer, writeProtocol } from './access-log-variables.ts';
 import type { RequestRecord } from './record.ts';
-
-export type Template = (record: RequestRecord) => string;
 
 /** Formats come from specs, so there are few. At this limit the cache is cleared and refilled on use. */
 const maxFormats = 1024;
-const compiled = new Map<string, Template>();
+const compiled = new Map<string, Piece>();
 
 /** One line without its end. `` as format means the default one. */
-export function formatText(record: RequestRecord, format: string): string {
-  if (format === '') return defaultLine(record);
-  let template = compiled.get(format);
-  if (template === undefined) {
+export function writeText(line: LogLine, record: RequestRecord, format: string): void {
+  if (format === '') return writeDefault(line, record);
+  let write = compiled.get(format);
+  if (write === undefined) {
     if (compiled.size >= maxFormats) compiled.clear();
-    template = compileLine(format);
-    compiled.set(format, template);
+    write = compileLine(format);
+    compiled.set(format, write);
   }
-  return template(record);
+  write(line, record);
 }
 
+const texts = {
+  start: fixed('['),
+  space: fixed(' '),
+  get: fixed(' GET '),
+  http1: fixed(' HTTP/1.1 '),
+  nextGroup: fixed('] ['),
+  bytesIn: fixed(' rx:'),
+  bytesOut: fixed('B tx:'),
+  host: fixed('B] ['),
+  userAgent: fixed(' "'),
+  tags: fixed('"] ['),
+  end: fixed(']'),
+};
+
 /** Written out, because a template makes an indirect call for each variable. A test compares it with its template. */
-function defaultLine(record: RequestRecord): string {
-  const { peer, method, version } = record;
-  return (
-    `[${formatTime(record.time)}] [${hostPort(peer.address, peer.port)} ${escapeText(record.realIp)}` +
-    (method === 'GET' ? ' GET ' : ` ${escapeText(short(method))} `) +
-    escapeText(short(record.target)) +
-    (version === '1.1' ? ' HTTP/1.1 ' : ` ${protocolOf(version)} `) +
-    `${record.status}] [${formatSpan(record.durationMs)} rx:${record.bytesIn}B tx:${record.bytesOut}B] [` +
-    `${escapeText(short(record.authority))} "${escapeText(userAgent(record))}"] [${formatTags(record)}]`
-  );
+function writeDefault(line: LogLine, record: RequestRecord): void {
+  line.begin('text');
+  line.fixed(texts.start);
+  writeTime(line, record.time);
+  line.fixed(texts.nextGroup);
+  writePeer(line, record.peer);
+  line.fixed(texts.space);
+  line.value(record.realIp);
+  writeRequestLine(line, record);
+  line.number(record.status);
+  line.fixed(texts.nextGroup);
+  writeSpan(line, record.durationMs);
+  line.fixed(texts.bytesIn);
+  line.number(record.bytesIn);
+  line.fixed(texts.bytesOut);
+  line.number(record.bytesOut);
+  line.fixed(texts.host);
+  line.short(record.authority);
+  line.fixed(texts.userAgent);
+  line.short(userAgent(record));
+  line.fixed(texts.tags);
+  writeTags(line, record);
+  line.fixed(texts.end);
+}
+
+/** With a space on each side. */
+function writeRequestLine(line: LogLine, { method, target, version }: RequestRecord): void {
+  if (method === 'GET') {
+    line.fixed(texts.get);
+  } else {
+    line.fixed(texts.space);
+    line.short(method);
+    line.fixed(texts.space);
+  }
+  line.short(target);
+  if (version === '1.1') return line.fixed(texts.http1);
+  line.fixed(texts.space);
+  writeProtocol(line, version);
+  line.fixed(texts.space);
 }
 
 /** A format that is written as a JSON object gets JSON's escapes, so that its lines can be parsed. */
-function compileLine(format: string): Template {
-  const escape = /^\s*\{\s*"/.test(format) ? escapeJson : escapeText;
-  return compileTemplate(format, escape, (text) => oneLine(text, escape));
+function compileLine(format: string): Piece {
+  const escapes = isJsonTemplate(format) ? 'json' : 'text';
+  const write = compileTemplate(format, (text) => oneLine(text, escapes));
+  return (line, record) => {
+    line.begin(escapes);
+    write(line, record);
+  };
 }
 
-/** `escape` is for the values of variables, and `literal` for the text between them. */
-export function compileTemplate(template: string, escape: Escape, literal: Escape): Template {
+/** `literal` escapes the text between the variables. */
+export function compileTemplate(template: string, literal: (text: string) => string): Piece {
   const { variables, rest } = parseTemplate(template);
-  const texts = variables.map(({ before }) => literal(before));
-  const pieces = variables.map(pieceOf);
-  const end = literal(rest);
-  const most = accessLogLimits.line;
-  return (record) => {
-    let line = '';
-    for (let i = 0; i < pieces.length; i++) {
-      line += (texts[i] as string) + (line.length < most ? (pieces[i] as Piece)(record, escape) : '');
+  const parts = variables.map((variable) => ({ before: fixed(literal(variable.before)), write: pieceOf(variable) }));
+  const end = fixed(literal(rest));
+  return (line, record) => {
+    for (const { before, write } of parts) {
+      line.fixed(before);
+      if (line.length < accessLogLimits.line) write(line, record);
     }
-    return line + end;
+    line.fixed(end);
   };
 }
 
 /** A format may be written over several lines; the log has one per request. Tabs are the only controls that stay. */
-function oneLine(text: string, escape: Escape): string {
-  return text.replace(/[\r\n]+/g, ' ').replace(/(?!\t)[\p{Cc}\p{Zl}\p{Zp}]/gu, (control) => escape(control));
+function oneLine(text: string, escapes: Escapes): string {
+  return text.replace(/[\r\n]+/g, ' ').replace(/(?!\t)[\p{Cc}\p{Zl}\p{Zp}]/gu, (control) => escaped(control, escapes));
 }

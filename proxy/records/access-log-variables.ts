@@ -1,63 +1,64 @@
-// The value of each variable of a template. `escape` is applied to all text that a client, a server or an object chose.
+// Writes the value of each variable of a template. All text that a client, a server or an object chose is escaped.
 
 import { isPlainVariable, type PlainVariable, type TemplateVariable } from '#proxy/contract/access-log.ts';
+import type { Peer } from '#proxy/exchange/exchange.ts';
+import { fixed } from '#proxy/process/text-bytes.ts';
 import {
-  formatHeader,
-  formatHeaders,
-  formatSpan,
-  formatTags,
-  formatTime,
-  short,
-  threeDigits,
   userAgent,
+  writeDuration,
+  writeHeader,
+  writeHeaders,
+  writeSpan,
+  writeTags,
+  writeTime,
 } from './access-log-fields.ts';
+import type { LogLine } from './access-log-line.ts';
 import type { RequestRecord } from './record.ts';
 
-export type Escape = (text: string) => string;
-export type Piece = (record: RequestRecord, escape: Escape) => string;
+export type Piece = (line: LogLine, record: RequestRecord) => void;
 
 const pieces: Readonly<Record<PlainVariable, Piece>> = {
-  Time: (record) => formatTime(record.time),
-  TimeCommon: (record) => commonTime(record.time),
-  RemoteAddr: (record) => hostPort(record.peer.address, record.peer.port),
-  RealIP: (record, escape) => escape(record.realIp),
-  RequestID: (record, escape) => escape(record.requestId),
-  TraceID: (record) => record.traceId,
-  SpanID: (record) => record.spanId,
-  Method: (record, escape) => escape(short(record.method)),
-  Scheme: (record, escape) => escape(short(record.scheme)),
-  Host: (record, escape) => escape(short(record.authority)),
-  URI: (record, escape) => escape(short(record.target)),
-  Path: ({ target }, escape) => escape(short(target.slice(0, queryAt(target)))),
-  Query: ({ target }, escape) => escape(short(target.slice(queryAt(target) + 1))),
-  Proto: (record) => protocolOf(record.version),
-  UserAgent: (record, escape) => escape(userAgent(record)),
-  StatusCode: (record) => String(record.status),
-  Duration: (record) => formatSpan(record.durationMs),
-  DurationMs: (record) => milliseconds(record.durationMs),
-  ReqSize: (record) => String(record.bytesIn),
-  RespSize: (record) => String(record.bytesOut),
-  ReqHeaders: (record, escape) => formatHeaders(record.requestHeaders, escape),
-  RespHeaders: (record, escape) => formatHeaders(record.responseHeaders, escape),
-  Owner: ({ owner }, escape) => escape(owner.slice(owner.indexOf('/') + 1)),
-  Pipeline: (record, escape) => escape(record.pipelineTitle),
-  UpstreamAddr: ({ upstreams }, escape) => escape(upstreams.at(-1)?.endpoint ?? ''),
-  UpstreamStatus: ({ upstreams }) => String(upstreams.at(-1)?.status ?? 0),
-  UpstreamDurationMs: ({ upstreams }) => milliseconds(upstreams.at(-1)?.durationMs ?? 0),
-  Attempts: ({ upstreams }) => String(upstreams.length),
-  Error: (record) => record.error ?? '',
-  ErrorLayer: (record) => record.errorLayer,
-  Tags: formatTags,
+  Time: (line, record) => writeTime(line, record.time),
+  TimeCommon: (line, record) => line.value(commonTime(record.time)),
+  RemoteAddr: (line, record) => writePeer(line, record.peer),
+  RealIP: (line, record) => line.value(record.realIp),
+  RequestID: (line, record) => line.short(record.requestId),
+  TraceID: (line, record) => line.value(record.traceId),
+  SpanID: (line, record) => line.value(record.spanId),
+  Method: (line, record) => line.short(record.method),
+  Scheme: (line, record) => line.short(record.scheme),
+  Host: (line, record) => line.short(record.authority),
+  URI: (line, record) => line.short(record.target),
+  Path: (line, { target }) => line.short(target.slice(0, queryAt(target))),
+  Query: (line, { target }) => line.short(target.slice(queryAt(target) + 1)),
+  Proto: (line, record) => writeProtocol(line, record.version),
+  UserAgent: (line, record) => line.short(userAgent(record)),
+  StatusCode: (line, record) => line.number(record.status),
+  Duration: (line, record) => writeSpan(line, record.durationMs),
+  DurationMs: (line, record) => writeDuration(line, record.durationMs, 3),
+  ReqSize: (line, record) => line.number(record.bytesIn),
+  RespSize: (line, record) => line.number(record.bytesOut),
+  ReqHeaders: (line, record) => writeHeaders(line, record.requestHeaders),
+  RespHeaders: (line, record) => writeHeaders(line, record.responseHeaders),
+  Owner: (line, { owner }) => line.value(owner.slice(owner.indexOf('/') + 1)),
+  Pipeline: (line, record) => line.value(record.pipelineTitle),
+  UpstreamAddr: (line, { upstreams }) => line.value(upstreams.at(-1)?.endpoint ?? ''),
+  UpstreamStatus: (line, { upstreams }) => line.number(upstreams.at(-1)?.status ?? 0),
+  UpstreamDurationMs: (line, { upstreams }) => writeDuration(line, upstreams.at(-1)?.durationMs ?? 0, 3),
+  Attempts: (line, { upstreams }) => line.number(upstreams.length),
+  Error: (line, record) => line.value(record.error ?? ''),
+  ErrorLayer: (line, record) => line.value(record.errorLayer),
+  Tags: writeTags,
 };
 
 /** An unknown variable stands for nothing, as in Easegress's template with a missing field. */
 export function pieceOf({ name, header }: TemplateVariable): Piece {
   if (header !== '') {
     return name === 'ReqHeader'
-      ? (record, escape) => escape(formatHeader(record.requestHeaders, header))
-      : (record, escape) => escape(formatHeader(record.responseHeaders, header));
+      ? (line, record) => writeHeader(line, record.requestHeaders, header)
+      : (line, record) => writeHeader(line, record.responseHeaders, header);
   }
-  return isPlainVariable(name) ? pieces[name] : () => '';
+  return isPlainVariable(name) ? pieces[name] : () => {};
 }
 
 function queryAt(target: string): number {
@@ -79,18 +80,17 @@ function commonTime(ms: number): string {
   return textOfSecond;
 }
 
-/** `12.340`, by whole numbers like formatSpan. */
-function milliseconds(ms: number): string {
-  const micros = Math.round(ms * 1000);
-  const whole = Math.floor(micros / 1000);
-  return `${whole}.${threeDigits(micros - whole * 1000)}`;
+const texts = { bracket: fixed('['), bracketAndPort: fixed(']:'), port: fixed(':'), http: fixed('HTTP/') };
+
+export function writePeer(line: LogLine, { address, port }: Peer): void {
+  const isV6 = address.includes(':');
+  if (isV6) line.fixed(texts.bracket);
+  line.value(address);
+  line.fixed(isV6 ? texts.bracketAndPort : texts.port);
+  line.number(port);
 }
 
-export function hostPort(address: string, port: number): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
-}
-
-export function protocolOf(version: string): string {
-  if (version === '1.1') return 'HTTP/1.1';
-  return version === '2' ? 'HTTP/2.0' : `HTTP/${version}`;
+export function writeProtocol(line: LogLine, version: string): void {
+  line.fixed(texts.http);
+  line.value(version === '2' ? '2.0' : version);
 }

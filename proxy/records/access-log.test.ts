@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { formatHeaders, formatSpan, formatTime } from './access-log-fields.ts';
-import { formatJson } from './access-log-json.ts';
-import { formatText } from './access-log-text.ts';
+import { formatJson, formatText } from '#test/support/log-lines.ts';
 import type { RequestRecord } from './record.ts';
 
 function record(facts: Partial<RequestRecord> = {}): RequestRecord {
@@ -232,6 +230,13 @@ describe('nobody can forge a line', () => {
     expect(line).toContain('a\\x0d\\x0ab\\x1b[2Jc\\x22d\\x5ce\\xe9\\u{d83d}\\u{de00}\\x00\\x7f\\x09\\u{2028}');
   });
 
+  it.each(['\n', '\u001B', '"', '\\', '\u007F', '\u010A'])('with %j alone, in a short value or a long one', (one) => {
+    for (const target of [`/${one}`, `/${'a'.repeat(100)}${one}`]) {
+      expect(formatText(record({ target }), '{{URI}}')).toMatch(/^\/a*\\(x..|u\{10a\})$/);
+      expect(JSON.parse(formatJson(record({ target })))).toMatchObject({ 'url.path': target });
+    }
+  });
+
   it('as JSON, which reads back as it was', () => {
     const line = formatJson(record(facts));
     expect(line).toMatch(/^[\x20-\x7e]*$/);
@@ -258,7 +263,7 @@ describe('credentials', () => {
     const text = formatText(facts, '{{ReqHeaders}} {{RespHeaders}} {{Tags}} {{URI}}');
     expect(text).not.toContain(canary);
     expect(formatJson(facts)).not.toContain(canary);
-    expect(formatHeaders(headers)).toBe(names.map((name) => `${name}: ***`).join(', '));
+    expect(formatText(facts, '{{ReqHeaders}}')).toBe(names.map((name) => `${name}: ***`).join(', '));
   });
 });
 
@@ -272,12 +277,12 @@ describe('pieces', () => {
     [1000, '1s'],
     [61_240, '61.2s'],
   ])('%d ms is %s', (ms, text) => {
-    expect(formatSpan(ms)).toBe(text);
+    expect(formatText(record({ durationMs: ms }), '{{Duration}}')).toBe(text);
   });
 
   it('formats times like toISOString, forwards and backwards', () => {
     for (const ms of [0, 999, 1000, 1_700_000_000_123.7, 1_700_000_000_042, 5]) {
-      expect(formatTime(ms)).toBe(new Date(Math.floor(ms)).toISOString());
+      expect(formatText(record({ time: ms }), '{{Time}}')).toBe(new Date(Math.floor(ms)).toISOString());
     }
   });
 });

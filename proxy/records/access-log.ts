@@ -4,9 +4,10 @@
 
 import type { AccessLogContent, StatusRange } from '#proxy/contract/access-log.ts';
 import { addOne, type SeriesHandle, threadCell } from '#proxy/process/series.ts';
-import { formatJson } from './access-log-json.ts';
-import { compileFields, type ExtraFields, routeFields } from './access-log-extra-fields.ts';
-import { formatText } from './access-log-text.ts';
+import { compileFields, type ExtraFields } from './access-log-extra-fields.ts';
+import { writeJson } from './access-log-json.ts';
+import { LogLine } from './access-log-line.ts';
+import { writeText } from './access-log-text.ts';
 import type { RequestRecord } from './record.ts';
 
 /** `logged` = JSON, because JSON logs share the stream, but text for routes that state a format of their own. */
@@ -16,10 +17,10 @@ export interface AccessLogOptions {
   readonly format: AccessLogFormat;
   /** The settings of the proxy. */
   readonly defaults?: AccessLogContent | undefined;
-  /** Standard output or a file. */
-  readonly writer: { line(line: string): void } | null;
+  /** Standard output or a file. It must copy the line. */
+  readonly writer: { line(line: LogLine, owner: string): void } | null;
   /** Gets the JSON line, whatever the format. */
-  readonly exporter?: { add(record: RequestRecord, json: string): void } | null;
+  readonly exporter?: { add(record: RequestRecord, json: LogLine): void } | null;
   /** The thread's own counters. */
   readonly cells: SeriesHandle;
   readonly random: () => number;
@@ -32,6 +33,7 @@ export class AccessLog {
   private readonly sampleRate: number;
   private readonly template: string;
   private readonly fields: ExtraFields | null;
+  private readonly line = new LogLine();
 
   constructor(options: AccessLogOptions) {
     this.options = options;
@@ -67,14 +69,11 @@ export class AccessLog {
     const { format, writer, exporter } = this.options;
     const stated = record.pathLog?.format ?? record.accessLogFormat;
     const asJson = format === 'json' || (format === 'logged' && stated === '');
-    const json = asJson || exporter ? this.json(record, rate) : '';
-    writer?.line(asJson ? json : formatText(record, stated === '' ? this.template : stated));
-    exporter?.add(record, json);
-  }
-
-  private json(record: RequestRecord, rate: number): string {
-    let more = rate < 1 ? `,"easegress.sample_rate":${rate}` : '';
-    if (this.fields !== null) more += this.fields(record);
-    return formatJson(record, more + routeFields(record));
+    const { line } = this;
+    if (asJson || exporter) writeJson(line, record, rate, this.fields);
+    exporter?.add(record, line);
+    if (writer === null) return;
+    if (!asJson) writeText(line, record, stated === '' ? this.template : stated);
+    writer.line(line, record.owner);
   }
 }

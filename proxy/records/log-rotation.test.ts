@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { lineOf } from '#test/support/log-lines.ts';
 import { LogRotation } from './log-rotation.ts';
 import { LogWriter } from './log-writer.ts';
 
@@ -43,7 +44,7 @@ describe('the rotation of the access log', () => {
     return (line) =>
       new Promise((resolve) => {
         notify = resolve;
-        writer.line(line);
+        writer.line(lineOf(line));
       });
   }
 

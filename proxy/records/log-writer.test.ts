@@ -14,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { lineOf } from '#test/support/log-lines.ts';
 import { LogWriter } from './log-writer.ts';
 
 describe('the writer of the access log', () => {
@@ -42,8 +43,8 @@ describe('the writer of the access log', () => {
   it('writes a small batch after a while', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const over = new Promise<void>((resolve) => (notify = resolve));
-    writer.line('a');
-    writer.line('ü');
+    writer.line(lineOf('a'));
+    writer.line(lineOf('ü'));
     await over;
     expect(readFileSync(file, 'utf8')).toBe('a\nü\n');
     expect(written).toBe(2);
@@ -52,20 +53,37 @@ describe('the writer of the access log', () => {
   it('writes all lines in order when it is closed, and none afterwards', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1e6, flushLength: 100 });
     const lines = Array.from({ length: 500 }, (_, index) => `line ${index}`);
-    for (const line of lines) writer.line(line);
+    for (const line of lines) writer.line(lineOf(line));
     await writer.close();
-    writer.line('late');
+    writer.line(lineOf('late'));
     expect(readFileSync(file, 'utf8')).toBe(`${lines.join('\n')}\n`);
     expect([written, dropped]).toEqual([500, 1]);
   });
 
   it('drops and counts what the descriptor does not take in time', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1e6, flushLength: 10, maxLength: 100 });
-    for (let i = 0; i < 1000; i++) writer.line('0123456789');
+    for (let i = 0; i < 1000; i++) writer.line(lineOf('0123456789'));
     await writer.close();
     expect(dropped).toBeGreaterThan(900);
     expect(written + dropped).toBe(1000);
     expect(readFileSync(file, 'utf8').split('\n').length - 1).toBe(written);
+  });
+
+  it('keeps room for other owners while one writes more than the descriptor takes', async () => {
+    const writer = new LogWriter({ place: file, counted, troubled, flushLength: 10, maxLength: 1000 });
+    for (let i = 0; i < 1000; i++) writer.line(lineOf('0123456789'), 'noisy');
+    for (let i = 0; i < 10; i++) writer.line(lineOf('quiet'), 'quiet');
+    await writer.close();
+    expect(dropped).toBeGreaterThan(900);
+    expect(readFileSync(file, 'utf8').match(/quiet/g)).toHaveLength(10);
+  });
+
+  it('starts a new file without a signal when its file was deleted', async () => {
+    const writer = new LogWriter({ place: file, counted, troubled, lookMs: 0 });
+    rmSync(file);
+    writer.line(lineOf('a'));
+    await writer.close();
+    expect(readFileSync(file, 'utf8')).toBe('a\n');
   });
 
   it('drops what cannot be written, tells it once, and writes again when it can', async () => {
@@ -73,14 +91,14 @@ describe('the writer of the access log', () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const over = (): Promise<void> => new Promise((resolve) => (notify = resolve));
     for (const line of ['a', 'b']) {
-      writer.line(line);
+      writer.line(lineOf(line));
       await over();
     }
     expect([written, dropped, told]).toEqual([0, 2, ['ENOSPC']]);
     rmSync(file);
     writer.reopen();
     for (const line of ['c', 'd']) {
-      writer.line(line);
+      writer.line(lineOf(line));
       await over();
     }
     await writer.close();
@@ -94,13 +112,14 @@ describe('the writer of the access log', () => {
       import { readFileSync, writeFileSync } from 'node:fs';
       import { LogWriter } from ${JSON.stringify(import.meta.resolve('./log-writer.ts'))};
       const place = process.argv[1];
+      const lineOf = (text) => ({ bytes: Buffer.from(text), length: text.length });
       const writer = new LogWriter({ place, flushMs: 1, troubled() {}, counted(written, dropped) {
         console.log(written, dropped);
         if (dropped === 0) return;
         writeFileSync(place, readFileSync(place).subarray(500));
-        writer.line('next');
+        writer.line(lineOf('next'));
       } });
-      for (const letter of 'ab') writer.line(letter.repeat(499));`;
+      for (const letter of 'ab') writer.line(lineOf(letter.repeat(499)));`;
     const command = ['-c', 'ulimit -f 1; exec "$@"', 'sh', process.execPath, '--input-type=module', '-e', script, file];
     expect(execFileSync('sh', command, { encoding: 'utf8' })).toBe('1 1\n1 0\n');
     expect(readFileSync(file, 'utf8')).toBe(`${'b'.repeat(12)}\nnext\n`);
@@ -112,7 +131,7 @@ describe('the writer of the access log', () => {
     const lines = ['a', 'b'].map((letter) => letter.repeat(700));
     const writers = lines.map((line) => {
       const writer = new LogWriter({ place: file, isShared: true, counted, troubled, flushMs: 1 });
-      for (let i = 0; i < 300; i++) writer.line(line);
+      for (let i = 0; i < 300; i++) writer.line(lineOf(line));
       return writer;
     });
     let text = '';
@@ -133,10 +152,10 @@ describe('the writer of the access log', () => {
     file = path.join(dir, 'later', 'access.log');
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const dropping = new Promise<void>((resolve) => (notify = resolve));
-    writer.line('a');
+    writer.line(lineOf('a'));
     await dropping;
     mkdirSync(path.dirname(file));
-    writer.line('b');
+    writer.line(lineOf('b'));
     await writer.close();
     expect([written, dropped, told]).toEqual([1, 1, ['ENOENT', null]]);
     expect(readFileSync(file, 'utf8')).toBe('b\n');
@@ -145,11 +164,11 @@ describe('the writer of the access log', () => {
   it('goes on in a new file when the former one was moved away', async () => {
     const writer = new LogWriter({ place: file, counted, troubled, flushMs: 1 });
     const over = new Promise<void>((resolve) => (notify = resolve));
-    writer.line('a');
+    writer.line(lineOf('a'));
     await over;
     renameSync(file, `${file}.1`);
     writer.reopen();
-    writer.line('b');
+    writer.line(lineOf('b'));
     await writer.close();
     expect([readFileSync(`${file}.1`, 'utf8'), readFileSync(file, 'utf8')]).toEqual(['a\n', 'b\n']);
   });

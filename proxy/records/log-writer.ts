@@ -1,12 +1,12 @@
 // Writes access log lines, with one writer per data thread. Lines are batched and written when the batch is large or
 // 100 ms old, one write at a time. Lines that arrive faster than they can be written are dropped and counted, so a
 // request never waits. A write failure is reported once, and each batch is tried until writes work again.
-//
-// A line becomes bytes at once. Kept as text until its batch is due, its pieces outlive the request, and every
-// collection of young objects copies them: that was a tenth of the CPU of a request.
 
 import { close, fstatSync, openSync, write } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { accessLogLimits } from '#proxy/contract/access-log.ts';
+import { QueueShares } from '#proxy/process/queue-shares.ts';
+import type { TextBytes } from '#proxy/process/text-bytes.ts';
 import type { LogRotation } from './log-rotation.ts';
 import { openWithoutBlocking, writePiece } from './shared-pipe.ts';
 
@@ -21,19 +21,19 @@ export interface LogWriterOptions {
   /** Called on the first failed write, and with null when writes succeed again. */
   readonly troubled: (error: Error | null) => void;
   readonly flushMs?: number;
+  /** Time between checks whether the file was moved or deleted. */
+  readonly lookMs?: number;
   /** Bytes that make a batch due at once. */
   readonly flushLength?: number;
   /** Bytes that may wait while a write is under way. */
   readonly maxLength?: number;
 }
 
-/** Memory of a batch to begin with; more is given back when its batch is written. */
+/** Memory of a batch to begin with. More is kept until batches are small again, because large allocations start major collections. */
 const batchBytes = 256 * 1024;
 /** A pipe holds 64 KiB. For a file, larger batches save trips to the thread pool. */
 const pipeBatchBytes = 32 * 1024;
 const fileBatchBytes = 128 * 1024;
-/** UTF-8 of one unit of a string. */
-const maxBytesPerUnit = 3;
 const lineEnd = 10;
 
 /** Retry delay for a pipe that is temporarily full. */
@@ -43,8 +43,10 @@ export class LogWriter {
   private readonly options: LogWriterOptions;
   /** -1 = to be opened with the next batch. */
   private fd = -1;
-  /** Of the open file, if it is rotated. */
+  /** Of the open file, if it is a regular one. */
   private inode: bigint | null = null;
+  /** When the name of the file was last looked up. */
+  private lookedAt = Number.NEGATIVE_INFINITY;
   /** Takes the place of `fd` for a shared pipe; otherwise -1. */
   private pipe = -1;
   /** The pipe is full. Writing resumes after a delay, or when the next batch has grown to `length`. */
@@ -55,7 +57,7 @@ export class LogWriter {
   private failing = false;
   private readonly flushMs: number;
   private readonly flushLength: number;
-  private readonly maxLength: number;
+  private readonly shares: QueueShares;
   /** Lines of the next batch, `length` bytes of it. */
   private batch: Buffer = Buffer.allocUnsafeSlow(batchBytes);
   private length = 0;
@@ -71,7 +73,7 @@ export class LogWriter {
     this.options = options;
     this.flushMs = options.flushMs ?? 100;
     this.flushLength = options.flushLength ?? (options.place === 'stdout' ? pipeBatchBytes : fileBatchBytes);
-    this.maxLength = options.maxLength ?? accessLogLimits.waiting;
+    this.shares = new QueueShares(options.maxLength ?? accessLogLimits.waiting);
     try {
       // Now, because there may be no descriptor left when the first line comes.
       this.open();
@@ -85,17 +87,17 @@ export class LogWriter {
     this.stale = true;
   }
 
-  /** `line` without its end. */
-  line(line: string): void {
-    const most = this.length + line.length * maxBytesPerUnit + 1;
-    if (this.closed || most > this.maxLength) {
+  /** Takes a line without its end. `owner` is charged for it while lines pile up. */
+  line({ bytes, length }: TextBytes, owner = ''): void {
+    if (this.closed || !this.shares.take(owner, length + 1, this.length)) {
       this.options.counted(0, 1);
       return;
     }
-    if (most > this.batch.length) this.grow(most);
-    const { batch } = this;
-    this.length += batch.write(line, this.length, 'utf8');
-    batch[this.length++] = lineEnd;
+    const end = this.length + length;
+    if (end >= this.batch.length) this.grow(end + 1);
+    bytes.copy(this.batch, this.length, 0, length);
+    this.batch[end] = lineEnd;
+    this.length = end + 1;
     this.lines++;
     if (this.stalled !== null && this.length >= this.stalled.length) this.stalled.resume();
     if (this.writing || this.lines === 0) return;
@@ -136,9 +138,10 @@ export class LogWriter {
     }
     const { batch, length, lines } = this;
     this.batch = this.spare ?? Buffer.allocUnsafeSlow(batchBytes);
-    this.spare = batch.length === batchBytes ? batch : null;
+    this.spare = batch.length === batchBytes || length >= this.flushLength ? batch : null;
     this.length = 0;
     this.lines = 0;
+    this.shares.renew();
     this.writing = true;
     void this.send(batch.subarray(0, length), lines);
   };
@@ -148,6 +151,7 @@ export class LogWriter {
     const { rotation } = this.options;
     try {
       if (rotation && (await rotation.makeRoom(batch.length)) !== this.inode) this.stale = true;
+      if (!rotation && this.isLookDue() && (await this.hasLostItsName())) this.stale = true;
       this.open();
       const bytes = this.torn ? Buffer.concat([Buffer.of(lineEnd), batch]) : batch;
       if (this.pipe === -1) this.write(bytes, 0, lines);
@@ -158,15 +162,30 @@ export class LogWriter {
     }
   }
 
+  private isLookDue(): boolean {
+    return this.inode !== null && performance.now() - this.lookedAt >= (this.options.lookMs ?? 1000);
+  }
+
+  /** A file that was deleted keeps its space on the disk for as long as it is open. */
+  private async hasLostItsName(): Promise<boolean> {
+    this.lookedAt = performance.now();
+    try {
+      return (await stat(this.options.place, { bigint: true })).ino !== this.inode;
+    } catch (error) {
+      return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+    }
+  }
+
   private open(): void {
-    const { place, rotation, isShared } = this.options;
+    const { place, isShared } = this.options;
     if (this.stale) this.shut();
     if (this.fd !== -1) return;
     this.fd = place === 'stdout' ? 1 : openSync(place, 'a', 0o640);
-    if (rotation) this.inode = fstatSync(this.fd, { bigint: true }).ino;
+    const file = place === 'stdout' ? null : fstatSync(this.fd, { bigint: true });
+    this.inode = file?.isFile() === true ? file.ino : null;
     if (isShared === true) this.pipe = openWithoutBlocking(this.fd);
     // The part of a line has stayed in the former file.
-    if (this.torn && place !== 'stdout') this.torn = fstatSync(this.fd).size > 0;
+    if (file?.size === 0n) this.torn = false;
   }
 
   private shut(): void {

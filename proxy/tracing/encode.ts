@@ -1,6 +1,7 @@
 // Makes OpenTelemetry's spans of a batch, and encodes them. This is the only file that loads OpenTelemetry's packages,
 // and it is itself loaded on demand.
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags, type Tracer } from '@opentelemetry/api';
 import { JsonTraceSerializer, ProtobufTraceSerializer } from '@opentelemetry/otlp-transformer';
 import { resourceFromAttributes } from '@opentelemetry/resources';
@@ -12,13 +13,27 @@ import type { Service } from './policy.ts';
 import type { SpanFacts } from './spans.ts';
 import { encodeZipkin } from './zipkin.ts';
 
+/** Encoding them holds up the thread for about a millisecond. */
+const spansPerTurn = 128;
+
 /** With Jaeger's protocols, all spans must be of one service. */
-export function encodeSpans(batch: readonly SpanFacts[], protocol: SpanCollector['protocol']): Uint8Array {
-  const spans = batch.flatMap((facts) => makerOf(facts.service).make(facts));
+export async function encodeSpans(
+  batch: readonly SpanFacts[],
+  protocol: SpanCollector['protocol'],
+): Promise<Uint8Array> {
+  const spans: ReadableSpan[] = [];
+  const messages: Uint8Array[] = [];
+  const isProtobuf = protocol === 'grpc' || protocol === 'http/protobuf';
+  for (let at = 0; at < batch.length; at += spansPerTurn) {
+    if (at > 0) await nextTurn();
+    for (const facts of batch.slice(at, at + spansPerTurn)) spans.push(makerOf(facts.service).make(facts));
+    if (isProtobuf) messages.push(ProtobufTraceSerializer.serializeRequest(spans.splice(0)) ?? new Uint8Array());
+  }
+  // Protobuf reads concatenated messages as one, with the lists of all.
+  if (isProtobuf) return Buffer.concat(messages);
   if (protocol === 'zipkin') return encodeZipkin(spans);
-  if (protocol === 'jaeger' || protocol === 'jaeger-agent') return encodeJaeger(spans, protocol === 'jaeger-agent');
-  const serializer = protocol === 'http/json' ? JsonTraceSerializer : ProtobufTraceSerializer;
-  return serializer.serializeRequest(spans) ?? new Uint8Array();
+  if (protocol === 'http/json') return JsonTraceSerializer.serializeRequest(spans) ?? new Uint8Array();
+  return encodeJaeger(spans, protocol === 'jaeger-agent');
 }
 
 const makers = new WeakMap<Service, SpanMaker>();
@@ -58,7 +73,7 @@ class SpanMaker {
     this.tracer = provider.getTracer('easegress', build);
   }
 
-  make(facts: SpanFacts): ReadableSpan[] {
+  make(facts: SpanFacts): ReadableSpan {
     const { traceId, spanId, parentId, kind, attributes, time } = facts;
     this.ids = { traceId, spanId };
     const parent = { traceId, spanId: parentId, traceFlags: TraceFlags.SAMPLED, isRemote: kind === 'server' };
@@ -68,7 +83,9 @@ class SpanMaker {
     span.setAttributes(attributes);
     if ('error.type' in attributes) span.setStatus({ code: SpanStatusCode.ERROR });
     span.end(hrTime(time + facts.durationMs));
-    return this.ended.splice(0);
+    const ended = this.ended.pop();
+    if (ended === undefined) throw new Error('the SDK has not recorded a span');
+    return ended;
   }
 }
 

@@ -5,16 +5,26 @@ import { randomFillSync } from 'node:crypto';
 
 /** A `traceparent` has 55 characters, and a byte gives two. */
 const stride = 56;
-const random = Buffer.alloc((256 * stride) / 2);
-const characters = Buffer.alloc(256 * stride);
-let text = '';
-let used = 0;
+const perText = 512;
+const random = Buffer.alloc((perText * stride) / 2);
+const characters = Buffer.alloc(perText * stride);
 
-/** The header of a new trace that is not sampled: `00-TRACE-SPAN-00`. */
-export function newTraceparent(): string {
-  if (used === text.length) refill();
-  used += stride;
-  return text.slice(used - stride, used - 1);
+interface Supply {
+  text: string;
+  used: number;
+}
+
+/** A substring keeps its whole text in memory. So the IDs of spans, which wait in queues, have texts of their own. */
+const ofSpans: Supply = { text: '', used: 0 };
+const ofUnsampled: Supply = { text: '', used: 0 };
+
+/** New IDs as `00-TRACE-SPAN-00`, which is the header of a new trace that is not sampled. */
+export function newTraceparent(isSampled: boolean): string {
+  const supply = isSampled ? ofSpans : ofUnsampled;
+  if (supply.used === supply.text.length) refill(supply);
+  const { text, used } = supply;
+  supply.used = used + stride;
+  return text.slice(used, used + stride - 1);
 }
 
 export function traceIdIn(traceparent: string): string {
@@ -26,15 +36,15 @@ export function spanIdIn(traceparent: string): string {
 }
 
 export function newSpanId(): string {
-  return spanIdIn(newTraceparent());
+  return spanIdIn(newTraceparent(true));
 }
 
-function refill(): void {
+function refill(supply: Supply): void {
   characters.write(randomFillSync(random).toString('hex'), 'latin1');
   for (let at = 0; at < characters.length; at += stride) {
     characters[at] = characters[at + 1] = characters[at + 53] = characters[at + 54] = 0x30;
     characters[at + 2] = characters[at + 35] = characters[at + 52] = 0x2d;
   }
-  text = characters.toString('latin1');
-  used = 0;
+  supply.text = characters.toString('latin1');
+  supply.used = 0;
 }

@@ -2,6 +2,7 @@
 
 import {
   type ProxyTracing,
+  proxyBatchLimits,
   type SpanCollector,
   type TracingContent,
   usualBatchLimits,
@@ -41,7 +42,9 @@ export interface Policy {
 export function policyOf(own: TracingContent, proxy: ProxyTracing): Policy {
   const stated = { ...proxy, ...own };
   const isOfProxy = own.collectors === undefined;
-  const { collectors = [], batchLimits: limits = usualBatchLimits } = isOfProxy ? proxy : own;
+  const { collectors = [], batchLimits: limits = isOfProxy ? proxyBatchLimits : usualBatchLimits } = isOfProxy
+    ? proxy
+    : own;
   const { serviceName = 'easegress', keepSlowerThan = 0 } = stated;
   return {
     service: {

@@ -7,7 +7,7 @@ import { ExportError } from '#proxy/otlp/export-error.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 
 /** The default limit of Jaeger's agent. */
-const longestDatagram = 65_000;
+export const longestDatagram = 65_000;
 /** With the usual size of spans, these fit into a datagram several times. */
 export const spansPerDatagram = 16;
 

@@ -5,6 +5,7 @@ import type { Log } from '#proxy/process/log.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
+import { serveLocally } from '#test/support/spans.ts';
 import { requestTo } from '#test/support/traffic.ts';
 import { policyOf } from './policy.ts';
 import { maxWaitingSpans, SpanExports } from './span-exports.ts';
@@ -23,9 +24,9 @@ it('leaves room for other collectors while those of one tenant take nothing', as
   const spans = spansFor(null);
   const fill = (name: string): number => {
     const collector = { protocol: 'zipkin', url: `http://127.0.0.1/${name}`, headers: {}, gzip: false } as const;
-    const { destinations, service } = policyOf({ collectors: [collector], batchLimits }, proxy);
+    const { destinations } = policyOf({ collectors: [collector], batchLimits }, proxy);
     let taken = 0;
-    while (destinations.every((one) => exports.add(one, service, spans))) taken++;
+    while (destinations.every((one) => exports.add(one, spans, name))) taken++;
     return taken;
   };
   const stalled = ['a', 'b', 'c', 'd', 'e', 'f'].map(fill);
@@ -33,6 +34,23 @@ it('leaves room for other collectors while those of one tenant take nothing', as
   await exports.close(0);
   expect(other).toBeGreaterThanOrEqual(usualBatchLimits.maxExportBatchSize);
   expect(stalled.reduce((all, one) => all + one, other)).toBeLessThanOrEqual(maxWaitingSpans);
+});
+
+it('leaves room for other owners while one sends more than the collector of the proxy takes', async () => {
+  const outbound = new Outbound(allowAll);
+  using server = await serveLocally(() => {});
+  const exports = new SpanExports({ outbound, log: { warn() {}, info() {} } as unknown as Log, counted() {} });
+  const collector = { protocol: 'zipkin', url: `http://127.0.0.1:${server.port}`, headers: {}, gzip: false } as const;
+  const { destinations } = policyOf({}, { ...proxy, collectors: [collector] });
+  const spans = spansFor(null);
+  const fill = (owner: string): number => {
+    let taken = 0;
+    while (destinations.every((one) => exports.add(one, spans, owner))) taken++;
+    return taken;
+  };
+  const taken = ['noisy', 'quiet'].map(fill);
+  await exports.close(0);
+  expect(taken).toEqual([1024 + 3072, 512]);
 });
 
 it('cuts the names that an object gives to spans, because all objects share the batches of the proxy', () => {

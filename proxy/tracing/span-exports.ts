@@ -4,10 +4,11 @@
 import { ExportQueue } from '#proxy/otlp/export-queue.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { allowAll } from '#proxy/primitives/connect-policy.ts';
+import { QueueShares } from '#proxy/process/queue-shares.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Destination, Service } from './policy.ts';
-import { spanClient, spansPerDatagram } from './span-client.ts';
-import type { SpanFacts } from './spans.ts';
+import { longestDatagram, spanClient, spansPerDatagram } from './span-client.ts';
+import type { RequestSpans, SpanFacts } from './spans.ts';
 
 export interface ExportKit {
   /** For collectors that objects name. */
@@ -18,6 +19,8 @@ export interface ExportKit {
 
 interface OpenQueue {
   readonly queue: ExportQueue<SpanFacts>;
+  /** Among the owners that use the collector of the proxy; null for that of an object. */
+  readonly shares: QueueShares | null;
   wasUsed: boolean;
   /** Spans of objects that are queued or under way. */
   waiting: number;
@@ -44,17 +47,21 @@ export class SpanExports {
   }
 
   /** Queues all spans of a request or none, and says which. */
-  add(destination: Destination, service: Service, spans: readonly SpanFacts[]): boolean {
-    const open = this.open(destination, service);
+  add(destination: Destination, spans: RequestSpans, owner: string): boolean {
+    const open = this.open(destination, spans[0].service);
     open.wasUsed = true;
+    const { queue, shares } = open;
     // A queue takes no more than it leaves free, so collectors that are down cannot take the room of all others.
-    const hasItsShare = !destination.isOfProxy && open.waiting + spans.length > maxWaitingSpans - this.waiting;
-    if (open.queue.room < spans.length || hasItsShare) {
+    const isInShare =
+      shares === null
+        ? open.waiting + spans.length <= maxWaitingSpans - this.waiting
+        : shares.take(owner, spans.length, destination.limits.maxQueueSize - queue.room);
+    if (queue.room < spans.length || !isInShare) {
       this.kit.counted(0, spans.length);
       return false;
     }
     if (!destination.isOfProxy) this.addWaiting(open, spans.length);
-    for (const span of spans) open.queue.add(span);
+    for (const span of spans) queue.add(span);
     return true;
   }
 
@@ -70,8 +77,9 @@ export class SpanExports {
     const known = this.queues.get(key);
     if (known !== undefined) return known;
     this.prepare();
-    const queue = this.newQueue(destination, (spans) => this.addWaiting(open, -spans));
-    const open: OpenQueue = { queue, wasUsed: true, waiting: 0 };
+    const shares = destination.isOfProxy ? new QueueShares(destination.limits.maxQueueSize) : null;
+    const queue = this.newQueue(destination, shares, (spans) => this.addWaiting(open, -spans));
+    const open: OpenQueue = { queue, shares, wasUsed: true, waiting: 0 };
     this.queues.set(key, open);
     this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
     return open;
@@ -84,6 +92,7 @@ export class SpanExports {
 
   private newQueue(
     { collector, limits, isOfProxy }: Destination,
+    shares: QueueShares | null,
     left: (spans: number) => void,
   ): ExportQueue<SpanFacts> {
     const { log, counted, outbound } = this.kit;
@@ -94,6 +103,8 @@ export class SpanExports {
       // Whoever starts the proxy may name any collector, also one on loopback.
       client: spanClient(collector, isOfProxy ? new Outbound(allowAll) : outbound),
       limits: protocol === 'jaeger-agent' ? { ...limits, maxExportBatchSize: spansPerDatagram } : limits,
+      maxBytes: protocol === 'jaeger-agent' ? longestDatagram : undefined,
+      taken: () => shares?.renew(),
       encode: async (batch) => (await import('./encode.ts')).encodeSpans(batch, protocol),
       counted: (sent, dropped) => {
         if (!isOfProxy) left(sent + dropped);

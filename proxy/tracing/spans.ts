@@ -35,6 +35,9 @@ export interface SpanFacts {
   readonly attributes: Attributes;
 }
 
+/** The first is that of the request. */
+export type RequestSpans = [SpanFacts, ...SpanFacts[]];
+
 const shortestFilterMs = 1;
 const longestText = 1024;
 /** Collectors refuse a batch that is too large, with the spans of all objects in it. */
@@ -46,19 +49,20 @@ export function hasFailed({ status, error }: RequestRecord): boolean {
   return status >= 500 || (error !== null && proxyErrors[error].source !== 'downstream');
 }
 
-/** Must be called as soon as the request is over. The first span is that of the request. */
-export function spansOf(trace: TracedRequest, record: RequestRecord): SpanFacts[] {
+/** Must be called as soon as the request is over. */
+export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpans {
   const { service } = trace.policy;
-  const traceId = trace.parentId === '' ? trace.traceId : copied(trace.traceId);
+  const traceId = trace.isSampled && trace.parentId === '' ? trace.traceId : copied(trace.traceId);
+  const ownId = trace.isSampled ? trace.spanId : copied(trace.spanId);
   const time = startOf(record);
   // Times in pipelines are on the monotonic clock.
   const epoch = time + record.durationMs - processNow();
   const route = routeOf(trace.path).slice(0, longestName);
-  const spans: SpanFacts[] = [
+  const spans: RequestSpans = [
     {
       service,
       traceId,
-      spanId: trace.spanId,
+      spanId: ownId,
       parentId: copied(trace.parentId),
       kind: 'server',
       name: trace.path?.tracing?.spanName?.slice(0, longestName) ?? `${methodName(record.method)} ${route}`.trimEnd(),
@@ -83,7 +87,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): SpanFacts[
         service,
         traceId,
         spanId,
-        parentId: trace.spanId,
+        parentId: ownId,
         kind: 'internal',
         name: `filter ${node}`,
         time: end - durationMs,
@@ -100,7 +104,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): SpanFacts[
       service,
       traceId,
       spanId: attempt.spanId === '' ? newSpanId() : attempt.spanId,
-      parentId: filterSpans.get(steps[step]) ?? trace.spanId,
+      parentId: filterSpans.get(steps[step]) ?? ownId,
       kind: 'client',
       name: attempt.spanName === '' ? `${methodName(attempt.method)} ${note.title}` : attempt.spanName,
       time: epoch + attempt.endedAt - note.durationMs,
@@ -168,19 +172,22 @@ function messageAttributes({ method, target }: Pick<Attempt, 'method' | 'target'
   return attributes;
 }
 
-const hostAndPort = /^\[?(.*?)\]?(?::(\d{1,5}))?$/;
+const endsWithPort = /:\d{1,5}$/;
 
 function addServer(attributes: Attributes, authority: string): void {
-  const [, host = '', port] = hostAndPort.exec(authority) ?? [];
-  addText(attributes, 'server.address', host);
-  if (port !== undefined) attributes['server.port'] = Number(port);
+  const end = endsWithPort.test(authority) ? authority.lastIndexOf(':') : authority.length;
+  const host = authority.startsWith('[') ? authority.slice(1, end - 1) : authority.slice(0, end);
+  if (host !== '') attributes['server.address'] = host;
+  if (end < authority.length) attributes['server.port'] = Number(authority.slice(end + 1));
 }
 
 function addText(attributes: Attributes, name: string, text: string): void {
   if (text !== '') attributes[name] = text;
 }
 
+const scratch = Buffer.alloc(longestText);
+
 /** A substring would keep the whole request head in memory while the span is queued. Also decodes UTF-8. */
 function copied(bytes: string): string {
-  return bytes === '' ? '' : Buffer.from(bytes.slice(0, longestText), 'latin1').toString();
+  return bytes === '' ? '' : scratch.toString('utf8', 0, scratch.write(bytes, 'latin1'));
 }

@@ -37,10 +37,10 @@ export class TracedRequest implements RequestTrace {
     this.headers = headers;
     this.formats = policy.format | present;
     this.parentId = incoming?.parentId ?? '';
-    const fresh = newTraceparent();
+    this.isSampled = incoming?.sampled ?? Math.random() < policy.sampleRate;
+    const fresh = newTraceparent(this.isSampled);
     this.traceId = incoming === null || incoming.traceId === '' ? traceIdIn(fresh) : incoming.traceId;
     this.spanId = spanIdIn(fresh);
-    this.isSampled = incoming?.sampled ?? Math.random() < policy.sampleRate;
     this.isDebug = incoming?.debug === true;
     this.mayBeKept = this.isSampled || policy.keepFailed || policy.keepSlowerThan !== Number.POSITIVE_INFINITY;
     if (present !== 0) {

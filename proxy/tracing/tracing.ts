@@ -51,7 +51,7 @@ export class Tracing {
     if (!trace.mayBeKept || !(trace.isSampled || isKept(policy, record))) return;
     const spans = spansOf(trace, record);
     for (const destination of policy.destinations) {
-      if (this.exports.add(destination, policy.service, spans)) record.isSampled = true;
+      if (this.exports.add(destination, spans, record.owner)) record.isSampled = true;
     }
   }
 

@@ -8,7 +8,7 @@ import { listenerContent } from '#test/support/listener-content.ts';
 import { proxy } from '#proxy/filters/proxy/filter.ts';
 import { connectionLimits } from '#proxy/http/limits.ts';
 import { openListener } from '#proxy/listeners/listener.ts';
-import { formatText } from '#proxy/records/access-log-text.ts';
+import { formatText } from '#test/support/log-lines.ts';
 
 // Request path, Proxy filter, upstream and both roles of HTTP/1.1 on real sockets: what the client gets, what reaches
 // the origin, and whom the record blames.

@@ -1,0 +1,65 @@
+// A line of the access log while it is written, and the escapes for text of clients and upstreams. A line stays one line,
+// a terminal that shows it stays sane, and a quoted field ends where we end it: control characters, quotes, backslashes
+// and all that is not ASCII are escaped.
+
+import { fixed, TextBytes } from '#proxy/process/text-bytes.ts';
+
+/** `text` writes `\xHH` as nginx does, and `\u{H…}` above Latin-1. `json` writes the inside of a JSON string. */
+export type Escapes = 'text' | 'json';
+
+/** Easegress cuts the URI at this length. */
+export const longestValue = 512;
+/** Longer texts are checked and copied faster by native code than by a loop. */
+const longestLoop = 32;
+/** Anything but printable ASCII without quote and backslash. */
+const special = /[^ !#-[\]-~]/;
+const everySpecial = new RegExp(special, 'g');
+const ellipsis = fixed('...');
+
+export class LogLine extends TextBytes {
+  private escapes: Escapes = 'text';
+
+  constructor() {
+    super(4096);
+  }
+
+  /** Starts the next line. */
+  begin(escapes: Escapes): void {
+    this.length = 0;
+    this.escapes = escapes;
+  }
+
+  /** Adds a value with escapes. */
+  value(text: string): void {
+    const { length } = text;
+    if (length > longestLoop) return this.utf8(escaped(text, this.escapes));
+    const at = this.reserve(length);
+    const { bytes } = this;
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      if (code < 0x20 || code > 0x7e || code === 0x22 || code === 0x5c) return this.utf8(escaped(text, this.escapes));
+      bytes[at + i] = code;
+    }
+    this.length = at + length;
+  }
+
+  /** The same for a value whose length a client chose. */
+  short(text: string, most = longestValue): void {
+    if (text.length <= most) return this.value(text);
+    this.value(text.slice(0, most));
+    this.fixed(ellipsis);
+  }
+}
+
+export function escaped(text: string, escapes: Escapes): string {
+  return special.test(text) ? text.replace(everySpecial, escapes === 'json' ? jsonEscape : textEscape) : text;
+}
+
+function textEscape(character: string): string {
+  const digits = character.charCodeAt(0).toString(16);
+  return digits.length > 2 ? `\\u{${digits}}` : `\\x${digits.padStart(2, '0')}`;
+}
+
+function jsonEscape(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
