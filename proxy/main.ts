@@ -81,6 +81,10 @@ export interface Proxy extends AsyncDisposable {
 export async function startProxy(settings: ProxySettings, options: ProxyOptions = {}): Promise<Proxy> {
   await using run = new AsyncDisposableStack();
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
+  if (settings.otel?.unused.length) {
+    const remedy = 'an export needs OTEL_TRACES_EXPORTER=otlp or OTEL_LOGS_EXPORTER=otlp; see docs/tracing.md';
+    log.warn({ variables: settings.otel.unused, remedy }, 'variables of OpenTelemetry have no effect');
+  }
   const metrics = createMetrics(log);
   run.use(watchClockJumps({ metrics, log }));
   let taken = (): string | null => 'loading units from the state folder';

@@ -8,6 +8,7 @@ import { memoryLimit } from '#proxy/process/memory-room.ts';
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import { accessLogFlags } from '#proxy/records/access-log-settings.ts';
+import { type OtelVariables, readOtelVariables } from './otel-variables.ts';
 import { tracingFlags } from './tracing-settings.ts';
 
 export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
@@ -140,7 +141,7 @@ export const proxySettingsSchema = z.strictObject({
     .describe('add the metrics of Easegress, such as httpserver_total_requests, to /metrics'),
 });
 
-export type ProxySettings = z.infer<typeof proxySettingsSchema>;
+export type ProxySettings = z.infer<typeof proxySettingsSchema> & { readonly otel?: Omit<OtelVariables, 'defaults'> };
 
 export function readProxySettings(
   argv: readonly string[],
@@ -151,10 +152,11 @@ export function readProxySettings(
     EASEGRESS_THREADS: String(threads),
     EASEGRESS_CACHE_SIZE: String(usualCacheSize(env['MEMORY_REQUEST'])),
   };
-  const stated = readSettings(proxySettingsSchema, argv, { ...usual, ...env });
+  const { defaults, ...otel } = readOtelVariables(env, readSettings(proxySettingsSchema, argv, env));
+  const stated = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
   // Where others than the owner of the process write pipelines, its tokens and keys are not for them to serve.
   const isShared = stated.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
-  const settings = { ...stated, isShared, fileRoots: stated.fileRoots ?? (isShared ? [] : null) };
+  const settings = { ...stated, otel, isShared, fileRoots: stated.fileRoots ?? (isShared ? [] : null) };
   // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return isIP(apiServer) === 0 ? settings : { ...settings, refuseUpstreams: [...settings.refuseUpstreams, apiServer] };

@@ -48,7 +48,9 @@ export const tracingFlags = z.strictObject({
     .describe('continue the traces of clients and follow their sampling decision; false: always start a new trace'),
 });
 
-type TracingFlags = z.infer<typeof tracingFlags>;
+type TracingFlags = z.infer<typeof tracingFlags> & {
+  readonly otel?: { readonly resource: Readonly<Record<string, string>> };
+};
 
 /** Throws a SettingsError that does not quote the endpoint or the headers, which may hold a key. */
 export function proxyTracingOf(flags: TracingFlags, instance: string): ProxyTracing {
@@ -58,7 +60,10 @@ export function proxyTracingOf(flags: TracingFlags, instance: string): ProxyTrac
     tracesAll: hasCollector && flags.tracingRoutes === 'all',
     instance,
     serviceName: flags.tracingServiceName,
-    attributes: Object.fromEntries(pairsOf(flags.tracingAttributes, '--tracing-attributes')),
+    attributes: {
+      ...flags.otel?.resource,
+      ...Object.fromEntries(pairsOf(flags.tracingAttributes, '--tracing-attributes')),
+    },
     sampleRate: flags.tracingSampleRate,
     headerFormat: flags.tracingHeaderFormat,
     trustIncoming: flags.tracingTrustIncoming,
@@ -87,7 +92,7 @@ function collectorOf({ tracingEndpoint, tracingProtocol, tracingHeaders, tracing
 }
 
 /** The form of OTEL_EXPORTER_OTLP_HEADERS, which vendors print for their users: values may be percent-encoded. */
-function pairsOf(text: string, flag: string): [name: string, value: string][] {
+export function pairsOf(text: string, flag: string): [name: string, value: string][] {
   const entries = text.split(',').filter((entry) => entry.trim() !== '');
   return entries.map((entry, index) => {
     const at = entry.indexOf('=');

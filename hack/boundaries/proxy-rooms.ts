@@ -253,8 +253,15 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/process': { rooms: ['proxy/primitives', 'package.json'], packages: ['fastify', 'pino', 'prom-client', 'zod'] },
   'proxy/main.ts': { rooms: ['proxy'] },
   'proxy/settings.ts': {
-    rooms: ['proxy/primitives', 'proxy/process', 'proxy/records/access-log-settings.ts', 'proxy/tracing-settings.ts'],
+    rooms: [
+      'proxy/primitives',
+      'proxy/process',
+      'proxy/otel-variables.ts',
+      'proxy/records/access-log-settings.ts',
+      'proxy/tracing-settings.ts',
+    ],
     packages: ['zod'],
   },
+  'proxy/otel-variables.ts': { rooms: ['proxy/process', 'proxy/tracing-settings.ts', ...contract] },
   'proxy/tracing-settings.ts': { rooms: ['proxy/process', ...contract], packages: ['zod'] },
 };
