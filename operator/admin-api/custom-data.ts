@@ -93,7 +93,7 @@ export class CustomData {
     return this.kit.store.get(keyOf({ kind, namespace: 'default', name }));
   }
 
-  /** As the manifest has them. Taking unreadable ones for empty would lose them with the next write. */
+  /** As the manifest has them. Treating unreadable ones as empty would lose them with the next write. */
   private stated(kind: Holder, field: 'data' | 'stringData'): Texts {
     const { success, data } = texts.safeParse(this.holder(kind)?.spec[field]);
     if (success) return data ?? {};

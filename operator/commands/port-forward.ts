@@ -9,7 +9,7 @@ export interface ForwardTarget {
   readonly namespace: string;
   readonly name: string;
   readonly port: number;
-  /** '' = kubectl's default. */
+  /** Empty for kubectl's default. */
   readonly kubeconfig: string;
   readonly context: string;
   /** Ends kubectl. */

@@ -51,7 +51,7 @@ const absentCell: CellKind<Output> = {
   },
 };
 
-/** The unit is the same for all ports. Key: ``. */
+/** The unit is the same for all ports. Key: ''. */
 const selfMadeCell: CellKind<Output> = {
   name: 'self-made-certificate',
   level: 7,

@@ -221,11 +221,11 @@ export interface RouteRow {
   readonly id: string;
   /** Such as `:8080`. */
   readonly listener: string;
-  /** Empty = any host. */
+  /** Empty for any host. */
   readonly hosts: readonly string[];
   /** `/exact`, `/prefix*`, `~ regexp` or `*`. */
   readonly path: string;
-  /** Empty = any method. */
+  /** Empty for any method. */
   readonly methods: readonly string[];
   /** The name of the pipeline, `redirect to https`, or null if the route answers 503. */
   readonly backend: string | null;

@@ -1,4 +1,4 @@
-// The way of the traffic through the fleet: listener ─▶ route ─▶ pipeline ─▶ pool ─▶ endpoint.
+// The path of traffic through the fleet: listener ─▶ route ─▶ pipeline ─▶ pool ─▶ endpoint.
 
 import { ratesOf, type Figures, type Latency, type Rates } from './figures.ts';
 

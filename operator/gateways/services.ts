@@ -29,7 +29,7 @@ export interface ServicesKit extends WatchKit {
 
 /** The ledger's key in the write queue. All other keys are Gateways. */
 const ledgerKey = 'ConfigMap//ports';
-/** For what no event announces: the end of a quarantine, and the fate of a Gateway that compile does not know. */
+/** Finds changes without an event: the end of a quarantine, and the deletion of a Gateway that compile does not know. */
 const recheckMs = 30_000;
 
 export class GatewayServices implements AsyncDisposable {

@@ -1,4 +1,4 @@
-// Has the proxies of an MQTTProxy act on a request. Proxies with a shared store are one broker, so one of them acts.
+// Passes a request to the proxies of an MQTTProxy. Proxies with a shared store are one broker, so one of them acts.
 // Without a store each proxy has its own clients, so each acts. Nothing is repeated, because a proxy that did not answer
 // may have acted. Status 503 therefore means that nothing was done, and 502 that this is not known.
 

@@ -63,8 +63,9 @@ async function publish({ body }: Call, ask: Ask): Promise<Answer> {
   const refusals = results.filter((result) => result === 'quotaExceeded').length;
   if (refusals === 0) return { value: { subscribed: results.includes('accepted') } };
   const full = 'the queue of a subscriber or the room for retained messages is full';
-  if (refusals === results.length) throw new ApiError(429, `${full}; nobody has got the message, so try again later`);
-  throw new ApiError(502, `${full} at ${refusals} of ${results.length} proxies; the others have taken the message`);
+  if (refusals === results.length)
+    throw new ApiError(429, `${full}; no subscriber received the message, so try again later`);
+  throw new ApiError(502, `${full} at ${refusals} of ${results.length} proxies; the others accepted the message`);
 }
 
 async function list({ query }: Call, ask: Ask): Promise<Answer> {

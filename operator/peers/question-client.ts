@@ -30,7 +30,7 @@ const listWaitMs = 500;
 export class QuestionClient implements Disposable {
   private readonly options: QuestionClientOptions;
   private readonly links = new Map<string, QuestionLink>();
-  /** The last list serves while the API server is unreachable. Null = there has been none. */
+  /** The last list serves while the API server is unreachable. Null until there is one. */
   private replicas: readonly string[] | null = null;
   private listError = 'the API server did not answer in time';
   private listedAt = -Infinity;

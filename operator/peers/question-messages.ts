@@ -21,7 +21,7 @@ export const toAsker = z.discriminatedUnion('type', [
     id: z.int(),
     proxy: z.object({ proxy: z.string(), session: z.string(), build: z.string(), protocol: z.string() }),
     value: z.unknown(),
-    /** '' = there is a value. */
+    /** Empty if there is a value. */
     error: z.string(),
   }),
   /** `error` is '' unless the replica did not ask its proxies. */

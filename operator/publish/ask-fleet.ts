@@ -17,7 +17,7 @@ export interface FleetProxy {
   readonly proxy: string;
   /** Unique in the fleet. Changes when the proxy reconnects. */
   readonly session: string;
-  /** Address of the operator replica that it is connected to; '' = this one. */
+  /** Address of the operator replica that it is connected to. Empty for this one. */
   readonly replica: string;
   readonly build: string;
   /** Version of the push protocol, such as `1.14`. */
@@ -32,7 +32,7 @@ export interface MissingAnswer {
   /** For people: `proxy NAME` or `the operator replica at ADDRESS`. */
   readonly who: string;
   readonly reason: string;
-  /** Null = a replica did not answer, so its proxies are unknown. */
+  /** Null if a replica did not answer, so its proxies are unknown. */
   readonly proxy: FleetProxy | null;
 }
 
@@ -66,7 +66,7 @@ interface Lane {
 
 export class FleetQuestions {
   readonly counts = { asked: 0, shared: 0, refused: 0, incomplete: 0 };
-  /** Asks the proxies of the other replicas; null = there are none. */
+  /** Asks the proxies of the other replicas. Null if there are none. */
   others: AskFleet | null = null;
   private readonly sessions: Pick<Sessions, 'opened' | 'departures'>;
   private readonly clock: Clock;

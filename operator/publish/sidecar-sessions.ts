@@ -23,7 +23,7 @@ interface SidecarKit {
 }
 
 export class SidecarSessions {
-  /** Null = announcements are ignored, as in a cluster. */
+  /** Null if announcements are ignored, as in a cluster. */
   onInstance: ((service: MeshServiceName, report: InstanceReport) => void) | null = null;
   /** Sessions that were refused because there are too many. */
   refused = 0;

@@ -1,5 +1,6 @@
-// What a session counts for. Tenants control the Pods of runners and sidecars, so those are no proxies of the gateway: they
-// get no ticket secrets and no questions, and only affect the status of objects in their own namespace.
+// The role of a session: proxy, runner or sidecar. Tenants control the Pods of runners and sidecars, so those do not
+// count as proxies of the gateway. They get no ticket secrets and no questions, and only affect the status of objects in
+// their own namespace.
 
 import type { SessionAcks } from '#operator/status/acks.ts';
 import { isRunner } from '#proxy/contract/function-unit.ts';

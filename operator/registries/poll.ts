@@ -1,4 +1,4 @@
-// The rhythm of a registry that has to be asked.
+// The polling loop for registries that do not push their changes.
 
 import type { Watch } from './driver.ts';
 import type { Link } from './link.ts';

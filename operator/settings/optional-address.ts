@@ -7,7 +7,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** Null = off. `usualPort` applies if the flag has no value. */
+/** Null turns it off. `usualPort` applies if the flag has no value. */
 export function optionalAddress(usualPort: number, example: string) {
   return z
     .string()

@@ -28,7 +28,7 @@ export class InstanceFile implements AsyncDisposable {
     } catch (error) {
       const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
       if (!isAbsent)
-        this.log.warn({ file: this.path, err: error }, 'cannot read the saved instances; starting without');
+        this.log.warn({ file: this.path, err: error }, 'cannot read the saved instances; starting without them');
       return [];
     }
   }

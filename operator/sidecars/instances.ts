@@ -36,7 +36,7 @@ interface Instance {
   report: InstanceReport;
   /** It has been alive within the last heartbeats. */
   isFresh: boolean;
-  /** As the store has it; null = not yet. */
+  /** As the store has it. Null until it is stored. */
   stored: { readonly ready: boolean; readonly labels: InstanceReport['labels'] } | null;
   cancel: () => void;
 }

@@ -68,7 +68,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
     }),
   );
   if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner' || unit.kind === 'broker')) {
-    log.warn({ files }, 'nothing is served yet: the files contain no usable HTTPServer, Ingress or function');
+    log.warn({ files }, 'nothing is served yet: the files contain no usable route, function or MQTTProxy');
   }
   const announcements = run.use(
     openAnnouncements(control, { client: null, cluster: null, leadership: soleLeadership, log }),

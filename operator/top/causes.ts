@@ -14,7 +14,7 @@ export interface RoutePath {
   readonly route: Figures;
   /** The figures of the filters, pools and servers of the route's pipeline. */
   readonly below: readonly Figures[];
-  /** Why the object of a unit is not served as it specifies; '' = it is. */
+  /** Why the object of a unit is not served as it specifies. Empty if it is. */
   readonly faultOf: (unit: string) => string;
 }
 

@@ -75,10 +75,10 @@ const problem = z.object({
   symptom: z.string(),
   /** Seconds ago. 900 means that it began before the history. */
   since: z.number(),
-  /** Seconds ago; null = it continues. */
+  /** Seconds ago. Null while it continues. */
   until: z.number().nullable(),
   cause: z.object({ object: objectKey.nullable(), text: z.string() }).nullable(),
-  /** '' = not known. */
+  /** Empty if it is not known. */
   lastFailure: z.string(),
   /** What changed on the route's path when the problem began. */
   changes: z.array(z.object({ what: z.string(), secondsAgo: z.number() })),
@@ -94,7 +94,7 @@ const meshService = z.object({
   /** Connected sidecars, and the first few releases that they run. */
   sidecars: z.number(),
   versions: z.array(z.string()),
-  /** Why some sidecars do not have the current configuration; '' = all have it. */
+  /** Why some sidecars do not have the current configuration. Empty if all have it. */
   fault: z.string(),
 });
 export type MeshService = z.infer<typeof meshService>;

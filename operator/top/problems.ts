@@ -24,7 +24,7 @@ export interface ProblemSources {
   readonly askFleet: AskFleet;
   readonly units: Units;
   readonly changes: Pick<RecentChanges, 'secondsAgo'>;
-  /** Why the object of a unit is not served as it specifies; '' = it is. */
+  /** Why the object of a unit is not served as it specifies. Empty if it is. */
   readonly faultOf: (unit: string) => string;
 }
 

@@ -12,7 +12,7 @@ import type { Origin } from '#proxy/contract/units.ts';
 export interface BadInput {
   readonly field: 'url' | 'method' | 'headers' | 'ip' | 'filter' | 'scope';
   readonly message: string;
-  /** Offset in the text of the field; null = the field as a whole. */
+  /** Offset in the text of the field. Null for the field as a whole. */
   readonly position: number | null;
 }
 
@@ -30,7 +30,7 @@ export interface WhyQuestion {
 /** One station of the request. Its texts only tell of its own objects. */
 export interface WhyStep {
   readonly layer: 'listener' | 'certificate' | 'host' | 'route' | 'pipeline' | 'function' | 'upstream';
-  /** '' = there is no such unit, which is why the request ends here. */
+  /** Empty if there is no such unit, which is why the request ends here. */
   readonly unit: string;
   /** Empty for the listener and for an unknown host. Those two tell of no object, so anyone may see them. */
   readonly objects: readonly Origin[];
@@ -105,7 +105,7 @@ export interface FailuresQuestion {
 export interface SampleQuestion {
   /** '' matches every request. */
   readonly filter: string;
-  /** Limits the sample and its counts to the traffic of a namespace or of one object. Absent = all traffic. */
+  /** Limits the sample and its counts to the traffic of a namespace or of one object. The default is all traffic. */
   readonly scope?: { readonly namespace: string; readonly kind?: string; readonly name?: string };
 }
 

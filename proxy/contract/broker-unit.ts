@@ -19,7 +19,7 @@ const redisStore = z.strictObject({
   password: z.string().meta({ secret: true }).optional(),
   database: count,
   tls: z.boolean(),
-  /** PEM. Absent = the system's roots. */
+  /** PEM. The default is the system's roots. */
   ca: z.string().meta({ secret: true }).optional(),
   /** A tenant says where it leads, which may not be inside the cluster. */
   outside: z.literal(true).optional(),
@@ -54,7 +54,7 @@ const brokerService = z.strictObject({
   limits: storeLimits,
   /** Packets of a type are refused while its pipeline is missing. */
   pipelines: z.partialRecord(z.enum(packetTypes), unitName),
-  /** Absent = the memory of each proxy. */
+  /** Without it, each proxy uses its own memory. */
   redis: redisStore.optional(),
 });
 export type BrokerService = z.infer<typeof brokerService>;

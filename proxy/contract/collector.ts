@@ -9,7 +9,7 @@ export const collectorContent = z.strictObject({
   url: z.string().refine((text) => URL.canParse(text)),
   headers: z.record(z.string(), z.string().meta({ secret: true })),
   gzip: z.boolean(),
-  /** PEM. Absent = the system's roots. */
+  /** PEM. The default is the system's roots. */
   ca: z.string().optional(),
   /** A tenant says where it leads, which may not be inside the cluster. */
   outside: z.literal(true).optional(),

@@ -7,9 +7,9 @@ export const upstreamProtocol = z.enum(['http1', 'http2', 'auto']);
 /** Live. Name: `endpoints/<namespace>/<service>/<port name or number>`. */
 export const endpointsContent = z.strictObject({
   scheme: z.enum(['http', 'https']),
-  /** Absent = `http1`. */
+  /** The default is `http1`. */
   protocol: upstreamProtocol.optional(),
-  /** The requests of one client address go to one of them, whatever the balancer. Absent = to any. */
+  /** If set, the requests of one client address go to the same endpoint, whatever the balancer. */
   affinity: z.literal('client').optional().meta({ since: 6 }),
   /**
    * The services of registries that feed it. The `servers` of an upstream are then only a fallback. While one is not `known`,
@@ -31,7 +31,7 @@ export const endpointsContent = z.strictObject({
       secure: z.literal(true).optional().meta({ since: 14, protects: true }),
       /** The name that resolved to `ip`. */
       host: z.string().optional().meta({ since: 14 }),
-      /** Absent = 1. */
+      /** The default is 1. */
       weight: z.number().int().min(1).optional().meta({ since: 14 }),
       /** A user wrote the address into an EndpointSlice; see `servers` of an upstream. */
       outside: z.literal(true).optional().meta({ since: 8, protects: true }),

@@ -48,7 +48,7 @@ const seenRequest = z.object({
   time: z.number(),
   /** Since it ended, by a monotonic clock. Lists are ordered by it, so that a wrong clock cannot reorder them. */
   ageMs: z.number(),
-  /** Names of units; '' = the request did not get so far. */
+  /** Names of units. Empty if the request did not get that far. */
   listener: z.string(),
   owner: z.string(),
   rule: z.string(),
@@ -106,7 +106,7 @@ export type FailuresAnswer = z.infer<typeof failuresAnswer>;
 export const sampleQuestion = z.object({
   /** See request-filter.ts. */
   filter: z.string(),
-  /** Names of owners and rules whose requests count; null = all requests. */
+  /** Names of owners and rules whose requests count. Null for all requests. */
   units: z.array(z.string()).max(maxScopeUnits).nullable(),
 });
 export type SampleInput = z.infer<typeof sampleQuestion>;

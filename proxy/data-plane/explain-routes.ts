@@ -138,7 +138,8 @@ function judgePath(routed: Routed, { rule, content, path, shared }: Candidate): 
     return { verdict: 'unavailable', reason: 'the rule cannot be built, so its hosts answer 503' };
   }
   if (shared) return { verdict: 'shares', reason: `shares the requests, with ${path.pipeline ?? '503'}` };
-  if (routed.match.path === null) return { verdict: 'shadowed', reason: 'matches, but the request is refused before' };
+  if (routed.match.path === null)
+    return { verdict: 'shadowed', reason: 'matches, but the request is refused at an earlier step' };
   const winner = owner.content.semantics === 'ordered' ? 'an earlier' : 'a more specific or earlier';
   return { verdict: 'shadowed', reason: `matches too, but ${winner} path wins` };
 }

@@ -28,7 +28,7 @@ interface Candidate {
   readonly score: number;
 }
 
-/** Work on so many rows delays requests by about a millisecond. */
+/** A slice of this many rows delays requests by about a millisecond. */
 const rowsPerTurn = 20;
 
 const kindsOfUnits = new Map<string, FigureKind>([
@@ -71,7 +71,7 @@ async function select(table: MeterTable, query: FullQuery): Promise<{ names: str
   return { names, isCut: [...lists.values()].some((list) => list.offered > limit) };
 }
 
-/** Keeps the best of many without sorting all of them. */
+/** Keeps the highest-ranked meters without sorting all of them. */
 class BestMeters {
   offered = 0;
   private readonly limit: number;

@@ -22,7 +22,7 @@ interface Entry {
 
 /** What a meter is charged until the next sweep measures it. */
 const newMeterBytes = 900;
-/** Work on so many meters delays requests by about a millisecond. */
+/** A slice of this many meters delays requests by about a millisecond. */
 const metersPerTurn = 1_000;
 
 export class MeterTable {
@@ -159,7 +159,7 @@ export class MeterTable {
   }
 }
 
-/** What fails is worth keeping, even if it is quiet. */
+/** A meter with failures is kept longer, even if it has few requests. */
 function rankOf(meter: Meter, now: number): number {
   const worth = meter.rate(now, 'm15', column.requests) + 100 * meter.rate(now, 'm15', column.failures);
   return Math.floor(Math.log2(worth + 1e-6));

@@ -24,7 +24,7 @@ export interface Sample {
   errors: number;
   failures: number;
   durationMs: number;
-  /** -1 = the duration is no latency. */
+  /** -1 if the duration is not a latency, as for a tunnel. */
   bucket: number;
   bytesIn: number;
   bytesOut: number;
@@ -34,9 +34,9 @@ export interface MeterName {
   readonly kind: FigureKind;
   readonly unit: string;
   readonly part: string;
-  /** The unit that its requests come from; `` for listeners and pipelines. */
+  /** The unit that its requests come from; '' for listeners and pipelines. */
   readonly from: string;
-  /** Of a route, like `pipeline`; otherwise ``. */
+  /** Of a route, like `pipeline`; otherwise ''. */
   readonly owner: string;
   pipeline: string;
 }

@@ -1,4 +1,4 @@
-/** A collector has not taken a batch. */
+/** A collector did not accept a batch. */
 export class ExportError extends Error {
   /** Milliseconds until the batch may be sent again: 0 leaves it to the sender, null means never. */
   readonly retryAfter: number | null;

@@ -6,12 +6,12 @@ import type { TraceStep } from './trace.ts';
 export interface RequestTrace {
   /** False if no spans will be made, so that nothing has to be noted for them. */
   readonly mayBeKept: boolean;
-  /** Puts the trace into the headers of an attempt at a server. Returns the ID of its span, or `` if it needs none. */
+  /** Puts the trace into the headers of an attempt at a server. Returns the ID of its span, or '' if it needs none. */
   passOn(headers: HeaderList): string;
   attempted(attempt: Attempt): void;
 }
 
-/** What a filter says about the span of an attempt. `` leaves a field to the default. */
+/** What a filter says about the span of an attempt. '' leaves a field to the default. */
 export interface AttemptSpan {
   readonly spanId: string;
   readonly spanName: string;

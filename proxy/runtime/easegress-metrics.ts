@@ -28,7 +28,11 @@ const { milliseconds, requestBytes, responseBytes } = easegressHistograms;
 const ofBackends: readonly Counted[] = [
   { name: 'httpserver_total_requests', help: 'Requests that matched a route.', cell: requests },
   { name: 'httpserver_total_responses', help: 'Responses to requests that matched a route.', cell: requests },
-  { name: 'httpserver_total_error_requests', help: 'Requests with a status of 400 or above, or none.', cell: errors },
+  {
+    name: 'httpserver_total_error_requests',
+    help: 'Requests with a status of 400 or above, or no response.',
+    cell: errors,
+  },
   { name: 'httpserver_requests_duration', help: 'Duration of requests in milliseconds.', ...milliseconds },
   { name: 'httpserver_requests_size_bytes', help: 'Size of requests.', ...requestBytes },
   { name: 'httpserver_responses_size_bytes', help: 'Size of responses.', ...responseBytes },
@@ -36,7 +40,11 @@ const ofBackends: readonly Counted[] = [
 
 const ofPools: readonly Counted[] = [
   { name: 'proxy_total_connections', help: 'Requests sent to the pool.', cell: requests },
-  { name: 'proxy_total_error_connections', help: 'Those with a status of 400 or above, or none.', cell: errors },
+  {
+    name: 'proxy_total_error_connections',
+    help: 'Requests to the pool with a status of 400 or above, or no response.',
+    cell: errors,
+  },
   { name: 'proxy_request_body_size', help: 'Size of the requests that the pool answered.', ...requestBytes },
   { name: 'proxy_response_body_size', help: 'Size of the responses of the pool.', ...responseBytes },
 ];

@@ -36,7 +36,7 @@ export class LastFailures {
 
   add(entry: Kept): void {
     const replaced = this.recent.add(entry);
-    // The new failure stands for its route.
+    // The new failure replaces the older one of its route.
     if (replaced === undefined || isSameRoute(replaced, entry)) return;
     const { listener, owner, rule, pathIndex } = replaced.request;
     const route = `${rule || owner || listener} ${pathIndex}`;

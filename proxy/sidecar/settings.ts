@@ -111,7 +111,7 @@ export type SidecarSettings = ProxySettings &
   z.infer<typeof sidecarSettingsSchema> & {
     /** Kubernetes knows the instances of a service, so the sidecar announces nothing. */
     readonly inPod: boolean;
-    /** The port of --registry; null = off. */
+    /** The port of --registry. Null if it is off. */
     readonly registryPort: number | null;
     readonly isShared: boolean;
   };
@@ -141,7 +141,7 @@ export function readSidecarSettings(
     threads: 0,
     // The application is one client.
     memoryShare: 100,
-    // It stands where a direct connection would, so forwarding headers and request IDs pass through.
+    // It replaces a direct connection, so forwarding headers and request IDs pass through.
     trustedPeers: ['0.0.0.0/0', '::/0'],
     // Others write the pipelines of the services that it calls.
     isShared: true,

@@ -10,7 +10,7 @@ export const formatBits = { 'trace-context': 1, b3: 2, 'b3-multi': 4 } as const 
 const { 'trace-context': w3c, b3: single, 'b3-multi': multi } = formatBits;
 
 export interface Incoming {
-  /** 32 digits. B3 allows a decision without IDs: both are then ``. */
+  /** 32 digits. B3 allows a decision without IDs: both are then ''. */
   readonly traceId: string;
   readonly parentId: string;
   /** Null leaves the decision to the receiver. */

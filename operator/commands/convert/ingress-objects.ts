@@ -12,7 +12,7 @@ export interface Context {
   readonly survey: Survey;
   readonly names: Names;
   readonly className: string;
-  /** `name` or `namespace/name` of an existing Gateway; `` to write one. */
+  /** `name` or `namespace/name` of an existing Gateway; '' to write one. */
   readonly gateway: string;
   readonly ports: { readonly http: number; readonly https: number };
 }

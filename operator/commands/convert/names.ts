@@ -12,7 +12,7 @@ export interface Metadata {
 }
 
 export class Names {
-  /** By object key: the Ingress that may use the name, or `` for none. */
+  /** By object key: the Ingress that may use the name, or '' for none. */
   private readonly holders: Map<string, string>;
 
   constructor(existing: readonly RawObject[]) {

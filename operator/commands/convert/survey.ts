@@ -21,7 +21,7 @@ export interface SurveyedHost {
   readonly canaries: ReadIngress[];
   /** The Ingress that gets the requests, by placeKey(). */
   readonly winners: Map<string, ReadIngress>;
-  /** `secretName` is `` for the default certificate. */
+  /** `secretName` is '' for the default certificate. */
   tls: { readonly namespace: string; readonly secretName: string } | null;
 }
 

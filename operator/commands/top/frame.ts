@@ -11,9 +11,9 @@ export interface FrameState {
   readonly query: TopQuery;
   /** When the page was read, in milliseconds since 1970. */
   readonly time: number;
-  /** Why the page could not be refreshed; '' = it is current. */
+  /** Why the page could not be refreshed. Empty if it is current. */
   readonly error: string;
-  /** Id of a row; '' = none. */
+  /** Id of a row, or empty. */
   readonly selected: string;
   readonly isPaused: boolean;
   /** The problems take the whole screen. */

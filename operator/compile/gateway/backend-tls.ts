@@ -16,7 +16,7 @@ import { type Mtls, trustCell } from './policy-trust.ts';
 export interface PolicyClaim {
   /** Name of the policy. */
   readonly name: string;
-  /** Name of the port, or `` for all ports. */
+  /** Name of the port, or '' for all ports. */
   readonly section: string;
 }
 

@@ -34,7 +34,7 @@ export interface BackendUse {
   readonly route: Origin;
   /** Path of the reference in the route. */
   readonly path: string;
-  /** `namespace/name` of the Gateway whose client certificate applies, or ``. See backendIdentity(). */
+  /** `namespace/name` of the Gateway whose client certificate applies, or ''. See backendIdentity(). */
   readonly gateway: string;
 }
 

@@ -46,7 +46,7 @@ export const clientCertificateCell: CellKind<ClientCertificate | null> = {
 };
 
 /**
- * What backends see of a Gateway: its `namespace/name` if it has a client certificate, else ``. A route needs one set of
+ * What backends see of a Gateway: its `namespace/name` if it has a client certificate, else ''. A route needs one set of
  * pipelines for each such value among its parents.
  */
 export function backendIdentity(read: Reader, gateway: string): string {

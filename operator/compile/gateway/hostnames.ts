@@ -1,4 +1,4 @@
-// Hostnames of listeners and routes. `*.a.io` stands for one or more labels before `a.io`, and `` for any host.
+// Hostnames of listeners and routes. `*.a.io` stands for one or more labels before `a.io`, and '' for any host.
 
 import type { HostMatch } from '#proxy/contract/units.ts';
 
@@ -14,7 +14,7 @@ export function intersect(listener: string, route: readonly string[]): readonly 
   return [...new Set(both)];
 }
 
-/** Null for ``, which is any host. */
+/** Null for '', which is any host. */
 export function hostMatchOf(hostname: string): HostMatch | null {
   if (hostname === '') return null;
   return hostname.startsWith('*.') ? { kind: 'suffix', value: hostname.slice(1) } : { kind: 'exact', value: hostname };

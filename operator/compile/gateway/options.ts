@@ -7,7 +7,7 @@ export interface GatewayOptions {
   readonly servicesIn: string | null;
 }
 
-/** Key: ``. */
+/** Key: ''. */
 export const gatewayOptions: InputKind<GatewayOptions> = {
   name: 'gateway-options',
   level: 0,

@@ -19,7 +19,7 @@ const mostRetries = 999;
 /** Without `codes` only failed connections are retried. An empty list would mean every status from 500 on. */
 const unassignedStatus = 599;
 
-/** A rule names its attempts, so they should not run out in the first burst of failures. */
+/** The route asks for retries explicitly, so the retry budget must outlast the first burst of failures. */
 const retryReserve = 100;
 
 export function statedLimits(rule: HttpRule | GrpcRule): Limits {

@@ -97,7 +97,7 @@ function entryOf(service: MeshService, namespace: string): DirectoryEntry {
   };
 }
 
-/** The Gateway API writes the core group as `` or as `core`. */
+/** The Gateway API writes the core group as '' or as `core`. */
 export function isService({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): boolean {
   return kind === 'Service' && (group === '' || group === 'core');
 }

@@ -14,7 +14,7 @@ import { find } from '../inputs.ts';
 import type { Place } from '../references.ts';
 import { isTenants } from './registry.ts';
 
-/** By the key of the DiscoveredService. Null = this replica has not heard of the service yet. */
+/** By the key of the DiscoveredService. Null if this replica has not heard of the service yet. */
 export const discovered: InputKind<readonly DiscoveredAddress[] | null> = {
   name: 'discovered',
   level: 0,

@@ -32,7 +32,7 @@ interface Tab {
   readonly View: ComponentType<{ readonly overview: Overview | null }>;
   /** The number of things in it that need attention. */
   readonly problems?: (overview: Overview) => number;
-  /** Absent = the bar always has the tab. */
+  /** Without it, the tab is always shown. */
   readonly isUsed?: (overview: Overview) => boolean;
 }
 

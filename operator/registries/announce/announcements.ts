@@ -29,7 +29,7 @@ export interface AnnouncementsKit {
   readonly announcerOf: (spec: ServiceRegistrySpec) => Promise<Announcer>;
   /** Tells a ServiceRegistry from one of the same name in another cluster. Empty for files. */
   readonly uidOf: (key: string) => string;
-  /** Absent = every address may be announced. */
+  /** Without it, every address may be announced. */
   readonly allows?: AnnouncePolicy | undefined;
   /** The result of `outcomeOf` may have changed. */
   readonly onOutcome: (key: string) => void;

@@ -100,7 +100,7 @@ async function inBatches<T>(services: readonly string[], read: (service: string)
   return results;
 }
 
-/** The path of an endpoint is a chroot, as in ZooKeeper's connection strings. The top is ``. */
+/** The path of an endpoint is a chroot, as in ZooKeeper's connection strings. The top is ''. */
 function rootOf({ endpoint, spec }: Link): string {
   return `${unescape(endpoint.path)}/${spec.zookeeper.prefix}`.replaceAll(/\/+/g, '/').replace(/\/$/, '');
 }

@@ -11,7 +11,7 @@ export interface DiscoveredAddress {
   readonly host?: string;
   readonly port: number;
   readonly secure: boolean;
-  /** On the scale of the registry; 0 = not set. */
+  /** On the scale of the registry, or 0 if it is not set. */
   readonly weight: number;
   readonly tags: readonly string[];
 }

@@ -53,7 +53,7 @@ export class FactsIndex {
     return this.gateways.get(unit) ?? [];
   }
 
-  /** Null = the usual conditions: the object is of another kind, or too broken to tell whose it is. */
+  /** Null if the usual conditions apply: the object is of another kind, or too broken to tell whose it is. */
   describe(key: string, input: ConditionInput): Description | Pick<Description, 'conditions'> | null {
     const facts = this.facts.get(key);
     if (facts === undefined) {

@@ -17,8 +17,8 @@ export const kafkaMqtt = defineFilter({
     const trouble = scope.trouble(`kafka://${spec.backend.join(',')}`, 'cannot make a Kafka record of a message');
     const queue = await openQueue(spec, scope, { isDurable: true });
     const full = rejection(scope, 503, 'the queue of unsent messages is full');
-    const unsent = rejection(scope, 503, 'Kafka has not taken the message');
-    const invalid = rejection(scope, 400, 'the message makes no Kafka record');
+    const unsent = rejection(scope, 503, 'Kafka did not accept the message');
+    const invalid = rejection(scope, 400, 'the message cannot be converted to a Kafka record');
 
     function refuse(ctx: RequestContext, reason: string): string {
       scope.count('invalid');

@@ -11,7 +11,7 @@ import { createClient, type Policy, type RedisServer } from './client.ts';
 import { script } from './lua/script.ts';
 import { decodeParcel, type Outcome, type Parcel, type Results } from './protocol.ts';
 
-/** Other proxies take a proxy for dead when it has been silent for this long. */
+/** Other proxies consider a proxy dead when it has been silent for this long. */
 const LEASE_MS = 10_000;
 const REPLY_TIMEOUT_MS = 5000;
 const TICK_MS = 500;

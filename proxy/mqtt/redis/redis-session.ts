@@ -1,4 +1,4 @@
-// One connection's hold on a session in the shared store. It keeps only copies: what the script has handed over and the
+// A connection's handle to a session in the shared store. It keeps only copies: what the script has handed over and the
 // socket could not take yet, and the packet identifiers that the broker asks about without waiting.
 
 import type {
@@ -85,7 +85,7 @@ export class RedisSession implements Session {
   end(reason: EndReason): void {
     const wasOpening = this.#state === 'opening';
     if (!this.#detach()) return;
-    // The broker has to get the session before it can lose it.
+    // The broker must receive the session before any event that takes it away.
     if (wasOpening) setImmediate(() => this.#at.receiver.end(reason));
     else this.#at.receiver.end(reason);
   }

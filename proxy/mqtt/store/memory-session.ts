@@ -1,4 +1,4 @@
-// A session of the memory store, and the hold that a connection has on it.
+// A session of the memory store, and a connection's handle to it.
 
 import type { Account } from './kept.ts';
 import type { Outbox } from './outbox.ts';

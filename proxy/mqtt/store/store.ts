@@ -2,7 +2,7 @@
 // sessions with their subscriptions and messages, the state of QoS 2, retained messages and wills.
 //
 // A connection knows packets and a store knows none. The store routes messages, assigns packet identifiers,
-// and keeps to the client's Receive Maximum. The caller has validated all topics and filters (topics.ts).
+// and keeps to the client's Receive Maximum. The caller has validated all topics and filters (primitives/mqtt-topics.ts).
 // Section numbers refer to MQTT 5.0.
 
 /** The memory store always answers at once. A promise rejects only when the store cannot be reached. */
@@ -98,7 +98,7 @@ export interface OpenRequest {
 
 export type OpenRefusal = 'quotaExceeded' | 'ofAnotherUser';
 
-/** `noSubscribers` is a success (0x10). After `quotaExceeded` (0x97) nobody has got the message. */
+/** `noSubscribers` is a success (0x10). After `quotaExceeded` (0x97) no subscriber has the message. */
 export type PublishResult = 'accepted' | 'noSubscribers' | 'quotaExceeded';
 
 /** One connection's hold on a session. Calls take effect in the order in which they are made. */

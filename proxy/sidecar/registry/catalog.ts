@@ -16,7 +16,7 @@ export interface ListedService {
 export interface CatalogKit extends PortKit {
   /** Names of the services that the sidecar may call; null while it does not know them. */
   readonly visible: () => readonly string[] | null;
-  /** Keeps the ports across restarts, because clients cache them for a minute; `` = nothing is kept. */
+  /** Keeps the ports across restarts, because clients cache them for a minute. Empty to keep nothing. */
   readonly file: string;
   readonly log: Log;
 }

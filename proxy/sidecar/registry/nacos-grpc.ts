@@ -39,7 +39,7 @@ interface Reply {
 }
 
 interface Subscription extends ServiceQuery {
-  /** What was last pushed; 0 = the service is not listed; null = nothing yet. */
+  /** What was last pushed: 0 if the service is not listed, and null before the first push. */
   port: number | null;
 }
 
