@@ -6,7 +6,7 @@
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { readHolder } from '#operator/kubernetes/holder.ts';
 import type { Clock } from '#proxy/process/clock.ts';
-import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
+import { encodeMessage } from '#proxy/contract/framing.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
 import type { Log } from '#proxy/process/log.ts';
 import {
@@ -19,6 +19,7 @@ import {
   type ToReplica,
 } from './messages.ts';
 import type { FleetReport } from './report.ts';
+import { readMessages } from './read-messages.ts';
 
 export interface PeerClientOptions {
   /** This process's identity. */
@@ -161,14 +162,9 @@ class PeerLink {
     this.stream.on('end', () => this.end('the leader ended the stream'));
     this.stream.on('response', (answer) => this.answered(answer[':status'] ?? 0));
     this.stream.on('drain', () => this.writable());
-    const decoder = new MessageDecoder(toReplica);
-    this.stream.on('data', (chunk: Buffer) => {
-      try {
-        for (const message of decoder.push(chunk)) this.take(message);
-      } catch (error) {
-        if (!(error instanceof FramingError)) throw error;
-        this.end(error.message);
-      }
+    readMessages(this.stream, toReplica, {
+      take: (message) => this.take(message),
+      invalid: (reason) => this.end(reason),
     });
   }
 

@@ -5,10 +5,11 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:h
 import { hostOf, readHolder } from '#operator/kubernetes/holder.ts';
 import type { ReadyReplica } from '#operator/kubernetes/live-replicas.ts';
 import { failedAt, fleetAnswerMs, joinAnswers, type AskFleet, type FleetAnswers } from '#operator/publish/ask-fleet.ts';
-import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
+import { encodeMessage } from '#proxy/contract/framing.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { questionPath, toAsker, type ToAsked, type ToAsker } from './question-messages.ts';
+import { readMessages } from './read-messages.ts';
 
 export interface QuestionClientOptions {
   /** This process's identity. Its port also stands for the unknown port of another replica. */
@@ -130,14 +131,9 @@ class QuestionLink {
     this.stream.on('response', ({ ':status': status }) => {
       if (status !== 200) this.end(status === 404 ? 'it has an older version; upgrade it' : `it answered ${status}`);
     });
-    const decoder = new MessageDecoder(toAsker);
-    this.stream.on('data', (chunk: Buffer) => {
-      try {
-        for (const message of decoder.push(chunk)) this.take(message);
-      } catch (error) {
-        if (!(error instanceof FramingError)) throw error;
-        this.end(error.message);
-      }
+    readMessages(this.stream, toAsker, {
+      take: (message) => this.take(message),
+      invalid: (reason) => this.end(reason),
     });
   }
 
