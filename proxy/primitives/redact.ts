@@ -15,8 +15,14 @@ export const redactedText = '<redacted>';
  */
 export function withoutSecrets(text: string): string {
   if (text.length > 100 && holdsKey(text)) return redactedText;
-  return text.includes('@') ? text.replace(/\/\/[^/?#\s]*@/g, `//${redactedText}@`) : text;
+  if (!text.includes('@')) return text;
+  return text.replace(loginInUrl, `//${redactedText}@`).replace(loginBeforeHost, `${redactedText}@`);
 }
+
+/** People paste passwords with `/`, `?` or `#` unencoded. What follows the colon is then no port. */
+const loginInUrl = /\/\/(?:[^/?#\s:[]{0,256}:(?!\d+[/?])\S{1,512}|[^/?#\s]*)@/g;
+/** `user:password@host:port`, without a scheme. */
+const loginBeforeHost = /^[\w.-]+:(?!\/\/)\S{1,512}@(?=[\w.-]+:\d{1,5}(?:\/|$))/;
 
 /** Long enough to tell nothing, and that few words of a message stand in a secret by chance. */
 const fragment = 6;
