@@ -1,6 +1,9 @@
 // Announcements in Nacos are ephemeral instances with timeouts of a week, written over HTTP. Those written over gRPC end
 // with their connection. A persistent one would make the whole service persistent, and Nacos would then refuse the
 // ephemeral instances of the applications that still run elsewhere.
+//
+// Whatever its timeouts, Nacos drops an instance after `nacos.naming.client.expired.time` without a heartbeat. That is
+// three minutes by default, so each listing also renews.
 
 import type { Announcement, Announcer } from '#operator/registries/driver.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
@@ -39,9 +42,8 @@ export const announcer: Announcer = {
       return hosts.flatMap((host) => ownedBy(owner, host) ?? []);
     });
     const found = byService.flat();
-    if (recent) return found;
     await inBatches(found, (announcement) => renew(link, announcement));
-    scans.set(link, { owner, at, services: new Set(found.map(({ service }) => service)) });
+    if (!recent) scans.set(link, { owner, at, services: new Set(found.map(({ service }) => service)) });
     return found;
   },
 
@@ -50,8 +52,8 @@ export const announcer: Announcer = {
     if (nameOf(link, service).groupName !== link.spec.nacos.group) {
       throw new RegistryError('BadResponse', 'a name with `@@` cannot be announced; set `nacos.group` instead');
     }
-    scans.get(link)?.services.add(service);
     if (await isTaken(link, owner, announcement)) return;
+    scans.get(link)?.services.add(service);
     const lease = String(leaseSeconds * 1000);
     const timeouts = { 'preserved.heart.beat.timeout': lease, 'preserved.ip.delete.timeout': lease };
     const metadata = JSON.stringify({ ...markedMetadata(owner, announcement), ...timeouts });

@@ -1,4 +1,4 @@
-// Nacos publishes no server to a package registry, so all of these run against a stand-in.
+// Against a stand-in. test/registries/nacos.test.ts runs the same contract against a real Nacos 3.
 
 import { expect, test } from 'vitest';
 import { registryContract } from '#test/support/registries/contract.ts';
@@ -55,6 +55,14 @@ test('neither replaces nor removes an instance that an application has registere
   await own.driver.announcer.put(own.link, 'owner', { ...at(1), service: 'orders' });
   await own.driver.announcer.remove(own.link, 'owner', { ...at(1), service: 'orders' });
   expect(server.hosts('orders')).toEqual(before);
+});
+
+test('renews its announcements with each listing, because Nacos drops them after three minutes (D7)', async () => {
+  await using server = await withGrpc();
+  using own = await direct(server);
+  await own.driver.announcer.put(own.link, 'owner', { ...at(1), service: 'orders' });
+  for (let round = 0; round < 3; round++) await own.driver.announcer.list(own.link, 'owner');
+  expect(server.calls.filter(({ body }) => body.includes('heartBeat=true'))).toHaveLength(3);
 });
 
 test('refuses to announce in another group, where it would not find the entry again', async () => {

@@ -6,11 +6,11 @@ import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-
 import { RegistryError } from '#operator/registries/registry-error.ts';
 import { type Link, mostResponseBytes } from '#operator/registries/link.ts';
 import { type Fields, fieldsOf, textOf } from '#operator/registries/metadata.ts';
-import { httpApi } from './http-api.ts';
+import { httpApi, illegalName } from './http-api.ts';
 
 const portOffset = 1000;
 const mostCalls = 32;
-const codes = { denied: 403, unregistered: 301 } as const;
+const codes = { illegal: 400, denied: 403, unregistered: 301 } as const;
 
 /** Nacos has refused one request. The connection still works. */
 export class RefusedError extends RegistryError {}
@@ -142,6 +142,7 @@ function successful(answer: Fields): Fields {
   if (answer['resultCode'] === 200) return answer;
   const code = Number(textOf(answer['errorCode']));
   if (code === codes.unregistered) throw new RegistryError('Unreachable', 'Nacos has dropped the connection');
+  if (code === codes.illegal) throw new RefusedError('BadResponse', illegalName);
   if (code !== codes.denied) throw new RefusedError('BadResponse', `Nacos answered with error ${code}`);
   throw new RefusedError('Unauthorized', 'Nacos answered 403; check `auth` and its permissions');
 }

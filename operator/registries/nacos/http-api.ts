@@ -24,6 +24,9 @@ export interface Versions {
   readonly v1: Call;
 }
 
+export const illegalName =
+  'Nacos refuses the name of the service, its group or the ID of its namespace; remove spaces and special characters';
+
 const absent = new Set([404, 405, 410, 501]);
 const apis = new WeakMap<Link, HttpApi>();
 
@@ -64,7 +67,10 @@ class HttpApi {
   async hosts(service: string): Promise<Fields[]> {
     const query = this.parameters(service);
     const v3 = { path: '/v3/client/ns/instance/list', query };
-    const json = fieldsOf(jsonOf(await this.request({ v3, v1: { path: '/v1/ns/instance/list', query } })));
+    const answer = await this.request({ v3, v1: { path: '/v1/ns/instance/list', query } });
+    if (answer.status === 400 && answer.text.includes('is illegal'))
+      throw new RegistryError('BadResponse', illegalName);
+    const json = fieldsOf(jsonOf(answer));
     return hostsOf(json['code'] === 0 ? json['data'] : json['hosts']);
   }
 
@@ -76,6 +82,12 @@ class HttpApi {
     const { username = '', password = '' } = this.link.credentials;
     const form = { username, password };
     const answer = await this.send({ v3: { path: '/v3/auth/user/login', form }, v1: { path: '/v1/auth/login', form } });
+    if (answer.status === 500) {
+      throw new RegistryError(
+        'Unauthorized',
+        'Nacos answered the login with 500, as for a wrong password; check `auth`',
+      );
+    }
     const token = textOf(fieldsOf(jsonOf(answer))['accessToken']);
     if (/^[!-~]+$/.test(token)) return token;
     throw new RegistryError('Unauthorized', 'the login to Nacos returned no token; check `auth`');

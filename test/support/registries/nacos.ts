@@ -1,5 +1,4 @@
-// A stand-in for Nacos, which publishes no server to a package registry. It has the gRPC API and one version of the HTTP
-// API. test/registries/nacos.test.ts checks it against the real Java client.
+// A stand-in for Nacos, with the gRPC API and one version of the HTTP API.
 
 import { once } from 'node:events';
 import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
@@ -11,6 +10,7 @@ import type { RegistryServer } from './registry-server.ts';
 export interface FakeNacos extends RegistryServer {
   /** The types of the gRPC messages that have arrived. */
   readonly received: readonly string[];
+  readonly calls: readonly Call[];
   /** Adds to the `lastRefTime` of all further answers. */
   clockMs: number;
   register(service: string, id: string, host: Fields): void;
@@ -65,7 +65,7 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
     const asked = Object.fromEntries([...query, ...new URLSearchParams(body)]);
     const ok = (v1: unknown, data: unknown): Reply => ({ body: api === 'v1' ? v1 : { code: 0, data } });
     if (path.endsWith('/login')) {
-      return asked['password'] === credentials.password ? { body: { accessToken: token } } : { status: 403 };
+      return asked['password'] === credentials.password ? { body: { accessToken: token } } : { status: 500 };
     }
     if (token !== null && headers.authorization !== `Bearer ${token}`) return { status: 403 };
     if (path.endsWith('/service/list')) {
@@ -136,6 +136,7 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
   const fake: FakeNacos = {
     ports: [http.port, grpcPort],
     received,
+    calls: http.calls,
     clockMs: Date.now(),
     register: set,
     hosts,
