@@ -1,5 +1,5 @@
-// 2,000 services with 5 instances each in a real etcd, and a pool for each of them: the first sync, the memory that it adds
-// to the operator, and the time from a change in etcd to its answer from a proxy.
+// 2,000 services with 5 instances each in a real etcd, and a pool for each of them: the first sync, the memory of the
+// operator, and the time from a change in etcd to its answer from a proxy. Both processes run the bundle, as users do.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -10,14 +10,17 @@ import { measuredOn } from '#test/support/figures.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { type EtcdServer, startEtcd } from '#test/support/registries/etcd-server.ts';
-import { cpuMicros, residentMb, startPinned } from './processes.ts';
+import { cpuMicros, peakMb, residentMb, startPinned } from './processes.ts';
+import { bundleIn } from './sidecars.ts';
 
-const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 const services = Array.from({ length: 2000 }, (_, n) => `s${n}`);
 const instances = 5;
+/** An idle operator frees the garbage of a large change within this time. */
+const restMs = 7000;
 
 /** `slack` multiplies the bars for times, for a machine that is not quiet. */
 export async function measureRegistries(dir: string, slack: number): Promise<{ text: string; passed: boolean }> {
+  const cli = bundleIn(dir);
   await using etcd = await startEtcd();
   await using origins = new AsyncDisposableStack();
   const ports: number[] = [];
@@ -40,7 +43,7 @@ export async function measureRegistries(dir: string, slack: number): Promise<{ t
   await using operator = await start(['operator', ...own], push);
   const trust = [`--operator=127.0.0.1:${push}`, `--ca-file=${state}/ca.pem`, `--token-file=${state}/token`];
   await using _proxy = await start(['proxy', ...trust, '--admin=127.0.0.1:0', '--threads=1', '--grace=0s'], port);
-  await sleep(2000);
+  await sleep(restMs);
   const before = { memory: residentMb(operator.pid), cpu: cpuMicros(operator.pid) };
 
   const answers = async (service: string, name: string): Promise<boolean> =>
@@ -50,17 +53,19 @@ export async function measureRegistries(dir: string, slack: number): Promise<{ t
   const syncMs = await timeUntil(async () => (await answers('s0', 'first')) && answers('s999', 'first'));
   const cpuMs = (cpuMicros(operator.pid) - before.cpu) / 1000;
   for (const name of services) if (!(await answers(name, 'first'))) throw new Error(`${name} has no instances`);
-  const memory = residentMb(operator.pid);
   let changeMs = 0;
   for (const name of services.slice(0, 10)) {
     const written = etcd.put(name, { id: '1', address: '127.0.0.1', port: second.port });
     changeMs = Math.max(changeMs, await timeUntil(() => written.then(() => answers(name, 'second'))));
   }
+  await sleep(restMs);
+  const memory = residentMb(operator.pid);
   const rows: readonly (readonly [title: string, value: number, unit: string, bar?: number])[] = [
     ['first sync, until a proxy uses the instances', syncMs, 'ms', 5000 * slack],
     ['CPU time of the operator for it', cpuMs, 'ms'],
-    ['resident memory that it adds to the operator', memory - before.memory, 'MB', 150],
-    ['resident memory of the operator, with its 2,000 pipelines', memory, 'MB'],
+    ['resident memory of the operator at rest, with its 2,000 pipelines', memory, 'MB', 150],
+    ['of that, for the registry and its instances', memory - before.memory, 'MB'],
+    ['peak of the operator since its start', peakMb(operator.pid), 'MB'],
     ['one change, the slowest of ten', changeMs, 'ms', 1000 * slack],
   ];
   const lines = rows.map(([title, value, unit, bar]) => {
