@@ -90,7 +90,7 @@ spec:
                   type: object
                   properties:
                     username:
-                      description: User name, for etcd, Eureka, Nacos and ZooKeeper.
+                      description: User name. For Consul, that of a proxy with Basic authentication.
                       x-kubernetes-preserve-unknown-fields: true
                     password:
                       description: Password of that user.

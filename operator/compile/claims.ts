@@ -34,6 +34,7 @@ import { listenerCell, portClaimOf, portOrder } from './listeners.ts';
 import { meshClaims, type MeshClaimValue, meshServices } from './mesh/claims.ts';
 import { sidecarCell } from './mesh/sidecar.ts';
 import { mqttPortClaims } from './mqtt-port.ts';
+import { registryClaims } from './registries/admitted.ts';
 import { routeMemberOf } from './route-members.ts';
 import { serviceUses, sliceUses } from './tenancy/addresses.ts';
 import { type AreaClaim, areaClaimsOf, hostAreaClaims, memberAreaClaims } from './tenancy/areas.ts';
@@ -89,6 +90,10 @@ export function claimsOf(parsed: Parsed, tenancy: Tenancy): readonly Claim[] {
   if (object?.kind === 'MQTTProxy' && object.spec.port !== undefined) {
     const member = precedenceText(precedenceOf(source, object.createdAt));
     add(mqttPortClaims, { key: String(object.spec.port), member, value: source.origin });
+  }
+  if (object?.kind === 'ServiceRegistry') {
+    const member = precedenceText(precedenceOf(source, object.createdAt));
+    add(registryClaims, { key: object.namespace, member, value: object.name });
   }
   if (object?.kind === 'EndpointSlice') {
     const service = serviceOf(object);

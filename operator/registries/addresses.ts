@@ -55,9 +55,19 @@ export class AddressBook implements Disposable {
     return [...this.unusable.values()].reduce((sum, count) => sum + count, 0);
   }
 
+  /** Services of which no instance can be used, so that their pools keep what they had. */
+  get blocked(): string[] {
+    const all = [...this.unusable].filter(([service, count]) => count > 0 && count >= this.listed(service).length);
+    return all.map(([service]) => service).filter((service) => this.listed(service).length > 0);
+  }
+
+  listed(service: string): readonly Instance[] {
+    return this.instances.get(service) ?? [];
+  }
+
   /** Null forgets the service. */
   set(service: string, instances: readonly Instance[] | null): void {
-    const before = namesIn(this.instances.get(service) ?? []);
+    const before = namesIn(this.listed(service));
     const now = namesIn(instances ?? []);
     if (instances === null) this.instances.delete(service);
     else this.instances.set(service, instances);

@@ -14,6 +14,8 @@ export interface Instance {
   /** Relative to the other instances, on any scale. Absent or 0 = the usual share. */
   readonly weight?: number | undefined;
   readonly tags?: readonly string[] | undefined;
+  /** The registry lists it although its lease has run out. It is used all the same, and counted. */
+  readonly expired?: true;
 }
 
 /** Where a driver delivers what it sees. */

@@ -7,6 +7,8 @@ import type { Instance } from './driver.ts';
 export const mostInstances = 5000;
 export const mostTags = 256;
 
+const noTags: readonly string[] = [];
+
 export interface Checked {
   /** In a fixed order, and each address and port once. */
   readonly instances: readonly Instance[];
@@ -17,7 +19,7 @@ export function checkInstances(listed: readonly Instance[]): Checked {
   const byPlace = new Map<string, Instance>();
   let dropped = 0;
   for (const instance of listed.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
-    const { id, port, scheme = 'http', weight = 0, tags = [] } = instance;
+    const { id, port, scheme = 'http', weight = 0, tags = [], expired } = instance;
     const address = addressOf(instance.address);
     if (address === null || !Number.isInteger(port) || port < 1 || port > 65_535 || byPlace.size >= mostInstances) {
       dropped++;
@@ -25,17 +27,26 @@ export function checkInstances(listed: readonly Instance[]): Checked {
     }
     const place = `${address} ${port}`;
     // A restarted instance is often listed twice until its former entry expires.
-    const all = new Set([...(byPlace.get(place)?.tags ?? []), ...tags.filter((tag) => tag.length <= 256)]);
+    const twin = byPlace.get(place);
+    const all = new Set([...(twin?.tags ?? []), ...tags.filter((tag) => tag.length <= 256)]);
     byPlace.set(place, {
       id: id.slice(0, 1024),
       address,
       port,
       scheme,
       weight: Number.isFinite(weight) && weight > 0 ? weight : 0,
-      tags: [...all].toSorted().slice(0, mostTags),
+      tags: all.size === 0 ? noTags : [...all].toSorted().slice(0, mostTags),
+      ...(expired && (twin === undefined || twin.expired) && { expired }),
     });
   }
   return { instances: [...byPlace].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each), dropped };
+}
+
+/** Both lists in one. An address and port that both have is taken from `current`. */
+export function together(former: readonly Instance[], current: readonly Instance[]): readonly Instance[] {
+  const places = new Set(current.map(({ address, port }) => `${address} ${port}`));
+  return checkInstances([...current, ...former.filter(({ address, port }) => !places.has(`${address} ${port}`))])
+    .instances;
 }
 
 /** The usual spelling, or null if it cannot be the address of a server. */

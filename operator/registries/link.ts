@@ -137,9 +137,11 @@ export class Link {
     });
   }
 
-  /** The JSON of a 2xx response. */
-  async json(call: Call): Promise<unknown> {
-    return jsonOf(await this.request(call));
+  /** The header of Basic authentication, if there is a user. */
+  basicAuthorization(): Record<string, string> {
+    const { username, password = '' } = this.credentials;
+    if (username === undefined) return {};
+    return { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}` };
   }
 
   /** A response without an end. The timeout covers its head. Pass errors of its body to `failure`. */
@@ -246,11 +248,24 @@ export class Link {
 }
 
 /** Throws unless the status is 2xx. */
-export function expectSuccess({ status }: Pick<Answer, 'status'>): void {
+export function expectSuccess({ status, text }: Pick<Answer, 'status' | 'text'>): void {
+  if (status >= 200 && status <= 299) return;
+  const answered = `the registry answered ${status}`;
   if (status === 401 || status === 403) {
-    throw new RegistryError('Unauthorized', `the registry answered ${status}; check \`auth\` and its permissions`);
+    throw new RegistryError('Unauthorized', `${answered}; check \`auth\` and its permissions`);
   }
-  if (status < 200 || status > 299) throw new RegistryError('BadResponse', `the registry answered ${status}`);
+  // A load balancer answers so for a registry that is down. The short back-off finds it soon after it is back.
+  if (status >= 502 && status <= 504) throw new RegistryError('Unreachable', `${answered}; it is down or starting`);
+  // These are the words of Go, nginx and Tomcat.
+  if (status === 400 && /to (?:an )?HTTPS|requires TLS/.test(text.slice(0, 1000))) {
+    throw new RegistryError('TLSFailed', 'the registry expects TLS; use `https://` in `endpoints`');
+  }
+  if (status >= 300 && status <= 399) {
+    const remedy = 'redirects are not followed, so check the scheme and the path in `endpoints`, and `auth`';
+    throw new RegistryError('BadResponse', `${answered}; ${remedy}`);
+  }
+  const remedy = status === 404 ? '; check the port and the path in `endpoints`, and `type`' : '';
+  throw new RegistryError('BadResponse', answered + remedy);
 }
 
 /** The JSON of a 2xx response. */
@@ -266,8 +281,20 @@ export function jsonOf(answer: Answer): unknown {
 
 function tlsFailure(authority: string, error: Error): RegistryError {
   const code = 'code' in error ? String(error.code) : error.message;
-  return new RegistryError('TLSFailed', `TLS with ${authority} failed (${code}); check \`tls\``, { cause: error });
+  const [, remedy = 'check `tls`'] = tlsRemedies.find(([codes]) => codes.test(code)) ?? [];
+  return new RegistryError('TLSFailed', `TLS with ${authority} failed (${code}); ${remedy}`, { cause: error });
 }
+
+const tlsRemedies: readonly (readonly [codes: RegExp, remedy: string])[] = [
+  [
+    /ALERT_.*(?:CERTIFICATE|UNKNOWN_CA)/,
+    'set `tls.certificate` and `tls.key` to a certificate that the registry trusts',
+  ],
+  [/^UNABLE_TO|SELF_SIGNED/, 'set `tls.ca` to the CA of its certificate'],
+  [/ALTNAME/, 'set `tls.serverName` to a name in its certificate'],
+  [/CERT_HAS_EXPIRED/, 'renew the certificate of the registry'],
+  [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'this port does not use TLS, so check the port in `endpoints`'],
+];
 
 async function unzipped(body: Buffer): Promise<Buffer> {
   try {

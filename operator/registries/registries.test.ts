@@ -12,7 +12,7 @@ import { createStore } from '#operator/store/store.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { rawObject } from '#test/support/objects.ts';
 import type { Driver, Instance, Watch } from './driver.ts';
-import { RegistryError } from './registry-error.ts';
+import { type FailureReason, RegistryError } from './registry-error.ts';
 import type { Link } from './link.ts';
 import { registerRegistryMetrics } from './metrics.ts';
 import { Registries } from './registries.ts';
@@ -28,10 +28,12 @@ const at = (...addresses: string[]): Instance[] => addresses.map((address) => ({
 async function start(objects: readonly RawObject[], listed: Record<string, Instance[]>, options?: CompilerOptions) {
   const [clock, store, compiler, log] = [new FakeClock(), createStore(), createCompiler(options), logTo(() => {})];
   const sessions: { link: Link; watch: Watch; fail: (error: unknown) => void }[] = [];
+  const fault: { reason?: FailureReason } = {};
   const driver: Driver = {
     watch(link, watch) {
       const { promise, reject } = Promise.withResolvers<void>();
       sessions.push({ link, watch, fail: reject });
+      if (fault.reason !== undefined) return Promise.reject(new RegistryError(fault.reason, 'it fails'));
       const report = (): void => watch.services.forEach((service) => watch.report(service, listed[service] ?? []));
       watch.onServices(report);
       report();
@@ -76,6 +78,7 @@ async function start(objects: readonly RawObject[], listed: Record<string, Insta
   await apply(...objects);
   return {
     sessions,
+    fault,
     names,
     changed,
     store,
@@ -86,6 +89,7 @@ async function start(objects: readonly RawObject[], listed: Record<string, Insta
     content,
     ips: (service: string) => content(service)?.addresses.map(({ ip }) => ip),
     push: (service: string, instances: Instance[]) => sessions.at(-1)?.watch.report(service, instances),
+    ready: (name = 'r') => statuses.all.get(`ServiceRegistry/default/${name}`)?.conditions.at(-1),
     reasons: () => statuses.all.get('ServiceRegistry/default/r')?.conditions.map(({ reason }) => reason),
   };
 }
@@ -127,6 +131,44 @@ describe('pools with a registry', () => {
     expect([world.ips('a'), world.reasons()?.at(-1)]).toEqual([[], 'Live']);
   });
 
+  it('are not narrowed to the first instance that registers again after a restart of the registry', async () => {
+    const all = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'];
+    const listed = { a: at(...all) };
+    const world = await start([registry(), pool('a')], listed);
+    listed.a = at('10.0.0.2');
+    world.sessions[0]?.fail(new RegistryError('Unreachable', 'down'));
+    await world.pass(100);
+    await world.pass();
+    expect([world.ips('a'), world.ready()?.reason]).toEqual([all, 'InstancesMissing']);
+    listed.a = at('10.0.0.2', '10.0.0.3', '10.0.0.6');
+    world.push('a', listed.a);
+    await world.pass();
+    expect(world.ips('a')).toEqual([...all, '10.0.0.6']);
+    await world.pass(90_000);
+    expect([world.ips('a'), world.ready()?.reason]).toEqual([['10.0.0.2', '10.0.0.3', '10.0.0.6'], 'Live']);
+  });
+
+  it('keep their instances when the registries of their namespace deliver too many', async () => {
+    // Each of these counts 51 times.
+    const tags = Array.from({ length: 200 }, (_, n) => String(n).padEnd(256, '.'));
+    const heavy = at(...Array.from({ length: 1000 }, (_, n) => `10.1.${n >> 8}.${n & 255}`)).map((each) => ({
+      ...each,
+      tags,
+    }));
+    const others = [registry({}, { name: 'second' }), pool('b', { serviceRegistry: 'second' })];
+    const abroad = [registry({}, { namespace: 'far' }), { ...pool('c'), namespace: 'far' }];
+    const world = await start([registry(), pool('a'), ...others, ...abroad], { a: at('10.0.0.1'), b: heavy, c: heavy });
+    const push = (service: string, instances: Instance[]): Promise<void> => {
+      for (const { watch } of world.sessions) watch.report(service, instances);
+      return world.pass();
+    };
+    await push('a', heavy);
+    expect([world.ips('a'), world.ready()?.reason, world.ips('c')?.length]).toEqual([['10.0.0.1'], 'TooMany', 1000]);
+    await push('b', heavy.slice(0, 500));
+    await push('a', heavy);
+    expect([world.ips('a')?.length, world.ready()?.reason]).toEqual([1000, 'Live']);
+  });
+
   it('do not tell proxies that a service is empty when the registry is empty at the start', async () => {
     const world = await start([registry(), pool('a')], {});
     expect(world.content('a')?.discovery).toMatchObject([{ known: false }]);
@@ -147,6 +189,13 @@ describe('pools with a registry', () => {
     world.push('a', at('127.0.0.1'));
     await world.pass(250);
     expect(world.ips('a')).toEqual(['10.0.0.1', 'fd00::1']);
+    expect(world.ready()).toMatchObject({
+      reason: 'InstancesUnusable',
+      message: expect.stringContaining('"a"') as unknown,
+    });
+    world.push('a', at('127.0.0.1', '10.0.0.2'));
+    await world.pass();
+    expect(world.ready()).toMatchObject({ reason: 'Live', message: expect.stringContaining('are ignored') as unknown });
   });
 
   it('follow the address of a host name, and keep it while DNS fails', async () => {
@@ -194,8 +243,61 @@ describe('a ServiceRegistry', () => {
     expect(world.sessions.map(({ link }) => link.credentials.token)).toEqual(['one', 'two']);
     await world.apply(secret({}));
     expect([world.ips('a'), world.reasons()]).toEqual([['10.0.0.1'], ['Accepted', 'ValueNotFound', 'Refused']]);
+    await world.pass(60_000);
+    expect(await world.metrics.render()).toMatch(/easegress_registry_stale_seconds{registry="default\/r"} 60\b/);
     await world.apply(registry({ endpoints: [] }));
     expect([world.ips('a'), world.reasons()?.[0]]).toEqual([['10.0.0.1'], 'InvalidField']);
+  });
+
+  it('names the services for which it has no instance', async () => {
+    const world = await start([registry(), pool('a'), pool('ordrs')], { a: at('10.0.0.1') });
+    expect(world.ready()?.message).toMatch(/^There is no instance of "ordrs"; check `serviceName`/);
+    expect(await world.metrics.render()).toContain('easegress_registry_services_empty{registry="default/r"} 1');
+    world.push('ordrs', at('10.0.0.2'));
+    await world.pass();
+    expect(world.ready()).toMatchObject({ status: 'True', message: '' });
+  });
+
+  it.each([
+    ['Unreachable', 4000],
+    ['BadResponse', 30_000],
+  ] as const)('that is %s is tried every %i ms at most, and keeps one status (D2)', async (reason, longestMs) => {
+    const world = await start([registry({ endpoints: ['a.test:1', 'b.test:1'] }), pool('a')], {});
+    const messages = new Set<string | undefined>();
+    const attemptsIn = async (ms: number): Promise<number> => {
+      const before = world.sessions.length;
+      for (let step = 0; step < 40; step++) {
+        await world.pass(ms / 40 - 40);
+        messages.add(world.ready()?.message);
+      }
+      return world.sessions.length - before;
+    };
+    world.fault.reason = reason;
+    world.sessions[0]?.fail(new RegistryError(reason, 'it fails'));
+    await attemptsIn(longestMs * 20);
+    messages.clear();
+    // With jitter, a pause is between half of the longest and all of it.
+    const attempts = await attemptsIn(longestMs * 10);
+    expect([attempts >= 8, attempts <= 21]).toEqual([true, true]);
+    expect([...messages]).toEqual(['a.test:1: it fails (2 endpoints fail)']);
+  });
+
+  it('is refused while its namespace has 64 older ones', async () => {
+    const older = Array.from({ length: 64 }, (_, n) =>
+      registry({}, { name: `z${n}`, createdAt: '2020-01-01T00:00:00Z' }),
+    );
+    const newer = [{}, { namespace: 'far' }].map((place) =>
+      registry({}, { ...place, createdAt: '2021-01-01T00:00:00Z' }),
+    );
+    const world = await start([...older, ...newer, pool('a')], { a: at('10.0.0.1') });
+    expect([world.reasons()?.[0], world.ips('a'), world.registries.accesses.size]).toEqual([
+      'TooManyRegistries',
+      [],
+      65,
+    ]);
+    world.store.apply(older.slice(0, 1).map((key) => ({ type: 'delete', key })));
+    await world.pass();
+    expect(world.ips('a')).toEqual(['10.0.0.1']);
   });
 
   it('of another class is not used', async () => {

@@ -14,10 +14,12 @@ import type { Described, KindStatus } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import { AddressBook, type AddressBookOptions } from './addresses.ts';
 import type { Driver } from './driver.ts';
-import { type FailureReason, RegistryError } from './registry-error.ts';
+import { RegistryError } from './registry-error.ts';
 import { type Drivers, drivers } from './drivers.ts';
+import { Followed } from './followed.ts';
 import type { LinkOptions } from './link.ts';
-import { describeRegistry, type FurtherCondition } from './status.ts';
+import { NamespaceBudget } from './namespace-budget.ts';
+import { describeRegistry, type FurtherCondition, remarksOf } from './status.ts';
 import { RegistryWatcher, type Timing } from './watcher.ts';
 
 export type Access = Pick<LinkOptions, 'spec' | 'credentials' | 'allows'>;
@@ -36,15 +38,6 @@ export interface RegistriesKit extends RegistriesOptions {
   readonly refresh: (keys: readonly string[]) => void;
   readonly clock: Clock;
   readonly log: Log;
-}
-
-export interface Followed {
-  /** Service → the number of endpoints units that name it. */
-  readonly uses: Map<string, number>;
-  readonly book: AddressBook;
-  readonly failures: Map<FailureReason, number>;
-  /** Null while the ServiceRegistry cannot be used. Its services then stay as they are. */
-  watcher: RegistryWatcher | null;
 }
 
 /** Changes are collected for this long, so that a full read costs one compile. */
@@ -124,7 +117,13 @@ export class Registries implements KindStatus, AsyncDisposable {
     const further = (this.further.get(key) ?? []).map((each): Condition => {
       return { ...each, observedGeneration: input.generation };
     });
-    return describeRegistry(input, followed?.watcher?.state ?? null, followed?.uses.size ?? 0, further);
+    const [counts, type] = [followed?.watcher?.counts(), this.accesses.get(key)?.spec.type];
+    let state = followed?.state ?? null;
+    if (state?.state === 'live' && counts !== undefined && type !== undefined) {
+      const dropped = counts.dropped + (followed?.book.dropped ?? 0);
+      state = { ...state, message: remarksOf(type, { ...counts, dropped }) };
+    }
+    return describeRegistry(input, state, followed?.uses.size ?? 0, further);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -139,10 +138,11 @@ export class Registries implements KindStatus, AsyncDisposable {
 
   private count(unit: string, step: 1 | -1, touched: Set<string>): void {
     for (const { registry, service } of this.lookups.get(unit) ?? []) {
-      const { uses, book } = this.entry(registry);
+      const followed = this.entry(registry);
+      const { uses } = followed;
       const count = (uses.get(service) ?? 0) + step;
       if (count > 0) uses.set(service, count);
-      else if (uses.delete(service)) book.set(service, null);
+      else if (uses.delete(service)) followed.set(service, null);
       touched.add(registry);
     }
   }
@@ -155,13 +155,15 @@ export class Registries implements KindStatus, AsyncDisposable {
       allows: (address) => policy?.allows(address) ?? true,
       changed: (service) => {
         this.changedServices.set(registry, (this.changedServices.get(registry) ?? new Set()).add(service));
-        this.soon();
+        this.stateChanged(registry);
       },
       lookup,
       clock,
       log,
     });
-    const followed: Followed = { uses: new Map(), book, failures: new Map(), watcher: null };
+    const namespace = registry.slice(0, registry.indexOf('/') + 1);
+    const [, sibling] = [...this.followed].find(([name]) => name.startsWith(namespace)) ?? [];
+    const followed = new Followed(book, sibling?.budget ?? new NamespaceBudget(), clock);
     this.followed.set(registry, followed);
     return followed;
   }
@@ -180,9 +182,10 @@ export class Registries implements KindStatus, AsyncDisposable {
       driver: lazyDriver((this.kit.drivers ?? drivers)[spec.type]),
       name: registry,
       onInstances(service, instances, certain) {
-        if (certain) followed.book.set(service, instances);
+        if (certain) followed.set(service, instances);
       },
-      onState: () => this.stateChanged(registry),
+      refusalOf: (service, instances) => followed.budget.refusalOf(followed.book.listed(service), instances),
+      onChange: () => this.stateChanged(registry),
       onFailure: (reason) => void followed.failures.set(reason, (followed.failures.get(reason) ?? 0) + 1),
       timing,
       clock,
@@ -223,6 +226,7 @@ export class Registries implements KindStatus, AsyncDisposable {
       }
     }
     this.kit.store.apply(events);
+    for (const key of changedStates) this.followed.get(key.slice(kind.length + 1))?.review();
     if (changedStates.size > 0) this.kit.refresh([...changedStates]);
   }
 }

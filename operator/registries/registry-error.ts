@@ -1,7 +1,7 @@
 // Why a registry cannot be read or written.
 
 /** The reason of the condition `Ready`. */
-export type FailureReason = 'Unreachable' | 'Unauthorized' | 'TLSFailed' | 'BadResponse' | 'AddressRefused';
+export type FailureReason = 'Unreachable' | 'Unauthorized' | 'TLSFailed' | 'BadResponse' | 'AddressRefused' | 'TooMany';
 
 /** The message appears in status and logs, so it has no credentials and no response bodies. */
 export class RegistryError extends Error {

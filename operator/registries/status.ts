@@ -1,5 +1,6 @@
 // The status of a ServiceRegistry. No proxy runs one, so it has `Ready` in place of `Programmed`.
 
+import type { RegistryType } from '#operator/resources/registry/service-registry.ts';
 import {
   type Condition,
   type ConditionInput,
@@ -8,7 +9,7 @@ import {
   conditionTypes,
 } from '#operator/status/conditions.ts';
 import type { Described } from '#operator/status/status.ts';
-import type { RegistryState } from './watcher.ts';
+import type { Counts, RegistryState } from './watcher.ts';
 
 export type FurtherCondition = Omit<Condition, 'observedGeneration'>;
 
@@ -30,4 +31,33 @@ export function describeRegistry(
   const status = state === 'live' ? 'True' : reason === 'Syncing' ? 'Unknown' : 'False';
   conditions.push({ ...ready, status, reason: conditionReasons.named(reason), message }, ...further);
   return { conditions, fields: { state, services } };
+}
+
+/** The settings that decide where a service is looked for. */
+const scopes: Readonly<Record<RegistryType, string>> = {
+  consul: ', the health checks, `consul.datacenter` and `auth.token`',
+  etcd: ' and `etcd.prefix`',
+  eureka: ', and that the instances are `UP`',
+  nacos: ', `nacos.group` and `nacos.namespace`, which takes the ID of the namespace',
+  zookeeper: ' and `zookeeper.prefix`',
+};
+
+/** What a live registry has that explains a 503. It leaves out numbers that move, because each change is a write. */
+export function remarksOf(type: RegistryType, { empty, dropped, expired }: Counts): string {
+  const remarks = [
+    empty.length > 0 && `There is no instance of ${listOf(empty)}; check \`serviceName\`${scopes[type]}.`,
+    dropped > 0 && 'Some instances are ignored, because their address or port is invalid, unresolved or not allowed.',
+    expired > 0 &&
+      'Some instances are listed although their lease has expired, as in self-preservation; set `healthCheck` in the pools.',
+  ];
+  return remarks.filter((remark) => remark !== false).join(' ');
+}
+
+const mostNamed = 5;
+
+/** For example `"a", "b" and further services`. */
+export function listOf(services: readonly string[]): string {
+  const named = services.toSorted().slice(0, mostNamed);
+  const text = named.map((service) => JSON.stringify(service.slice(0, 255))).join(', ');
+  return services.length > mostNamed ? `${text} and further services` : text;
 }

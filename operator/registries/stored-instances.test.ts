@@ -19,6 +19,8 @@ describe('entries in etcd and ZooKeeper', () => {
     ['Spring', { ...plain, payload: { metadata: { tags: 'a, b', weight: '2' } } }, { tags: ['a', 'b'], weight: 2 }],
     ['gRPC for Go', { Op: 0, Addr: '192.0.2.1:80', Metadata: null }, plain],
     ['Kratos', { endpoints: ['grpc://192.0.2.1:9000', 'http://192.0.2.1:80?isSecure=false'] }, plain],
+    ['go-micro', { name: 'a', endpoints: [{ name: 'A.Get' }], nodes: [{ id: 'a', address: '192.0.2.1:80' }] }, plain],
+    ['APISIX', { host: '192.0.2.1', port: 80, weight: 100 }, { ...plain, weight: 100 }],
     ['a script that quotes the port', { address: '192.0.2.1', port: '80' }, plain],
     ['a script with a line break', '192.0.2.1:80\n', plain],
     ['a URL', 'HTTPS://192.0.2.1/', secure],

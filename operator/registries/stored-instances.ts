@@ -33,6 +33,10 @@ const storedSchema = z.object({
   payload: loose(z.object({ metadata })),
   // The resolver of gRPC for Go.
   Addr: loose(z.string()),
+  // APISIX, Nerve and SkyDNS, with `port`.
+  host: loose(z.string()),
+  // go-micro, which writes one node to each key.
+  nodes: loose(z.array(z.object({ address: z.string() }))),
   // Kratos.
   endpoints: loose(z.array(z.string())),
   metadata,
@@ -89,18 +93,21 @@ function storedIn(value: string): Stored | 'off' | null {
 }
 
 function locationOf({
-  address,
+  host,
+  address = host,
   port,
   sslPort,
   scheme,
   Addr,
+  nodes = [],
   endpoints = [],
 }: z.infer<typeof storedSchema>): Stored | null {
   if (address !== undefined && (sslPort ?? 0) > 0) return { address, port: sslPort ?? 0, scheme: 'https' };
   if (address !== undefined && typeof port === 'number') {
     return { address, port, scheme: scheme?.toLowerCase() === 'https' ? 'https' : 'http' };
   }
-  return locationIn(address ?? Addr ?? endpoints.find((url) => url.startsWith('http')) ?? endpoints[0] ?? '');
+  const url = endpoints.find((each) => each.startsWith('http')) ?? endpoints[0];
+  return locationIn(address ?? Addr ?? nodes[0]?.address ?? url ?? '');
 }
 
 /** Reads `host:port` or a URL. */

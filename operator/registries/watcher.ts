@@ -3,7 +3,8 @@
 //   syncing ──every service reported──▶ live ──failure──▶ stale ──every service reported──▶ live
 //
 // If a service loses all or most of its instances, a second read must confirm that. A registry that has restarted is empty
-// until its clients register again, so a loss right after an outage is only believed after `startMs`.
+// until its clients register again, one by one. After an outage, a service that has lost more than half of its instances
+// therefore keeps them beside those that are listed, until it has as many as before or `startMs` has passed.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type Clock, systemClock } from '#proxy/process/clock.ts';
@@ -11,12 +12,12 @@ import type { Log } from '#proxy/process/log.ts';
 import { pause } from '#operator/kubernetes/back-off.ts';
 import type { Driver, Instance, Watch } from './driver.ts';
 import { type FailureReason, RegistryError } from './registry-error.ts';
-import { checkInstances } from './instances.ts';
+import { checkInstances, together } from './instances.ts';
 import { Link, type LinkOptions } from './link.ts';
 
 export interface RegistryState {
   readonly state: 'syncing' | 'live' | 'stale';
-  readonly reason: FailureReason | 'Syncing' | 'Live' | 'Unused' | 'InstancesMissing';
+  readonly reason: FailureReason | 'Syncing' | 'Live' | 'Unused' | 'InstancesMissing' | 'InstancesUnusable';
   readonly message: string;
 }
 
@@ -43,7 +44,10 @@ export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials'
   readonly name?: string;
   /** Called after changes. An empty list at the first look is not `certain`, and is repeated once it is. */
   readonly onInstances: (service: string, instances: readonly Instance[], certain: boolean) => void;
-  readonly onState?: (state: RegistryState) => void;
+  /** Asked before `onInstances`. If it returns an error, the service keeps its instances and is stale. */
+  readonly refusalOf?: (service: string, instances: readonly Instance[]) => RegistryError | null;
+  /** `state` or the result of `counts` may have changed. */
+  readonly onChange?: () => void;
   readonly onFailure?: (reason: FailureReason) => void;
   readonly timing?: Partial<Timing> | undefined;
 }
@@ -51,9 +55,19 @@ export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials'
 interface Known {
   /** Null until the registry has said something certain. */
   instances: readonly Instance[] | null;
+  isRead: boolean;
   dropped: number;
   /** A loss that is not believed yet. */
   doubt: { readonly cancel: () => void; reports: number } | null;
+}
+
+export interface Counts {
+  readonly instances: number;
+  /** Without a usable address and port, or above the limit. */
+  readonly dropped: number;
+  readonly expired: number;
+  /** Services that have been read, and have no instance. */
+  readonly empty: readonly string[];
 }
 
 interface Session {
@@ -67,28 +81,26 @@ interface Session {
 
 export class RegistryWatcher implements AsyncDisposable {
   state: RegistryState = unused;
-  /** When the state stopped being `live`, by the clock. */
-  notLiveSince: number;
   private readonly options: WatcherOptions;
   private readonly timing: Timing;
   private readonly clock: Clock;
   private readonly ended = new AbortController();
   private readonly known = new Map<string, Known>();
   private readonly failedServices = new Map<string, RegistryError>();
-  /** Services whose instances are kept although the registry does not list them. */
-  private readonly missing = new Set<string>();
+  /** The instances that services had before an outage. They are kept although the registry does not list them. */
+  private readonly missing = new Map<string, readonly Instance[]>();
+  /** Why each endpoint has failed since the last successful session, by its index. */
+  private readonly failedEndpoints = new Map<number, RegistryError>();
   private readonly logged = new Map<string, number>();
   private wanted: ReadonlySet<string> = new Set();
   private session: Session | null = null;
   private running: Promise<void> | null = null;
-  private failure: RegistryError | null = null;
   private synced = false;
 
   constructor(options: WatcherOptions) {
     this.options = options;
     this.timing = { ...productTiming, ...options.timing };
     this.clock = options.clock ?? systemClock;
-    this.notLiveSince = this.clock.now();
   }
 
   /** Exactly these services are followed from now on. */
@@ -101,7 +113,7 @@ export class RegistryWatcher implements AsyncDisposable {
     }
     for (const service of services) {
       if (this.known.has(service)) continue;
-      this.known.set(service, { instances: null, dropped: 0, doubt: null });
+      this.known.set(service, { instances: null, isRead: false, dropped: 0, doubt: null });
       this.session?.awaited.add(service);
     }
     if (services.size > 0) this.running ??= this.run();
@@ -109,11 +121,13 @@ export class RegistryWatcher implements AsyncDisposable {
     this.judge();
   }
 
-  counts(): { readonly services: number; readonly instances: number; readonly dropped: number } {
-    const counts = { services: this.known.size, instances: 0, dropped: 0 };
-    for (const { instances, dropped } of this.known.values()) {
+  counts(): Counts {
+    const counts = { instances: 0, dropped: 0, expired: 0, empty: [] as string[] };
+    for (const [service, { instances, dropped, isRead }] of this.known) {
       counts.instances += instances?.length ?? 0;
       counts.dropped += dropped;
+      for (const { expired } of instances ?? []) if (expired) counts.expired++;
+      if (isRead && (instances?.length ?? 0) === 0 && !this.failedServices.has(service)) counts.empty.push(service);
     }
     return counts;
   }
@@ -135,10 +149,9 @@ export class RegistryWatcher implements AsyncDisposable {
       const failure = await this.attend(turn);
       if (signal.aborted) return;
       // A session that works only for a moment does not end the back-off.
-      if (this.failure === null && this.clock.now() - begun >= unreachableMs) attempts = 0;
+      if (this.failedEndpoints.size === 0 && this.clock.now() - begun >= unreachableMs) attempts = 0;
       if (failure !== null) {
-        turn++;
-        this.failure = failure;
+        this.failedEndpoints.set(turn++ % this.options.spec.endpoints.length, failure);
         this.note(failure);
         this.judge();
       }
@@ -156,13 +169,15 @@ export class RegistryWatcher implements AsyncDisposable {
     this.ended.signal.addEventListener('abort', end, { once: true });
     const link = new Link({ ...this.options, turn, signal: closed.signal });
     const awaited = new Set(this.wanted);
-    const session: Session = { link, fail, listeners: [], awaited, afterFailure: this.failure !== null };
+    const session: Session = { link, fail, listeners: [], awaited, afterFailure: this.failedEndpoints.size > 0 };
     this.session = session;
     try {
       await Promise.race([broken, this.options.driver.watch(link, this.watchOf(session))]);
       return null;
     } catch (error) {
-      return asFailure(link, error);
+      const failure = asFailure(link, error);
+      const isClear = this.options.spec.endpoints.length === 1 || failure.message.includes(link.authority);
+      return isClear ? failure : new RegistryError(failure.reason, `${link.authority}: ${failure.message}`);
     } finally {
       this.session = null;
       this.ended.signal.removeEventListener('abort', end);
@@ -187,11 +202,8 @@ export class RegistryWatcher implements AsyncDisposable {
       },
       fail: (service, error) => {
         if (!isCurrent() || !this.known.has(service)) return;
-        const { reason, message } = asFailure(session.link, error);
-        const failure = new RegistryError(reason, `service ${JSON.stringify(service)}: ${message}`);
         session.awaited.delete(service);
-        this.failedServices.set(service, failure);
-        this.note(failure);
+        this.failService(service, asFailure(session.link, error));
         this.judge();
       },
       alive: () => {
@@ -210,17 +222,25 @@ export class RegistryWatcher implements AsyncDisposable {
       const fields = { registry: this.options.name, service, instances: dropped };
       this.options.log.warn(fields, 'ignoring instances without a usable address and port, or above the limit');
     }
+    if (dropped !== known.dropped || !known.isRead) this.options.onChange?.();
     known.dropped = dropped;
+    known.isRead = true;
     const before = known.instances;
-    if (before === null ? instances.length > 0 : instances.length * 5 >= before.length) {
+    if (isFirst && session.afterFailure && before !== null && instances.length * 2 < before.length) {
+      this.missing.set(service, this.missing.get(service) ?? before);
+    }
+    const kept = this.missing.get(service);
+    const enough = before === null ? 1 : (kept?.length ?? before.length / 5);
+    if (instances.length >= enough) {
       this.accept(service, known, instances);
-    } else if (known.doubt !== null) {
-      known.doubt.reports++;
     } else {
-      const restarted = before === null || (isFirst && session.afterFailure);
-      if (before === null) this.options.onInstances(service, [], false);
-      else if (restarted) this.missing.add(service);
-      this.doubt(session, service, known, restarted ? this.timing.startMs : this.timing.confirmMs);
+      if (kept !== undefined) this.deliver(service, known, together(kept, instances));
+      if (known.doubt !== null) known.doubt.reports++;
+      else {
+        if (before === null) this.options.onInstances(service, [], false);
+        const isStarting = before === null || kept !== undefined;
+        this.doubt(session, service, known, isStarting ? this.timing.startMs : this.timing.confirmMs);
+      }
     }
     this.judge();
   }
@@ -243,30 +263,41 @@ export class RegistryWatcher implements AsyncDisposable {
     known.doubt?.cancel();
     known.doubt = null;
     this.missing.delete(service);
+    this.deliver(service, known, instances);
+  }
+
+  private deliver(service: string, known: Known, instances: readonly Instance[]): void {
     if (sameValue(known.instances, instances)) return;
+    const refusal = this.options.refusalOf?.(service, instances) ?? null;
+    if (refusal !== null) return this.failService(service, refusal);
     known.instances = instances;
     this.options.onInstances(service, instances, true);
   }
 
+  private failService(service: string, { reason, message }: RegistryError): void {
+    const failure = new RegistryError(reason, `service ${JSON.stringify(service)}: ${message}`);
+    this.failedServices.set(service, failure);
+    this.note(failure);
+  }
+
   private judge(): void {
     if (this.session?.awaited.size === 0 && this.wanted.size > 0) {
-      this.failure = null;
+      this.failedEndpoints.clear();
       this.synced = true;
     }
     const state = this.currentState();
     if (sameValue(state, this.state)) return;
     const before = this.state.state;
-    if (before === 'live' || this.state === unused) this.notLiveSince = this.clock.now();
     if (before === 'stale' && state.state === 'live' && this.mayLog('live')) {
       this.options.log.info({ registry: this.options.name }, 'registry is live again');
     }
     this.state = state;
-    this.options.onState?.(state);
+    this.options.onChange?.();
   }
 
   private currentState(): RegistryState {
     if (this.wanted.size === 0) return unused;
-    const failure = this.failure ?? this.failedServices.values().next().value;
+    const failure = summaryOf(this.failedEndpoints) ?? this.failedServices.values().next().value;
     if (failure !== undefined) {
       return { state: this.synced ? 'stale' : 'syncing', reason: failure.reason, message: failure.message };
     }
@@ -298,6 +329,17 @@ const instancesMissing: RegistryState = {
   reason: 'InstancesMissing',
   message: 'the registry is back without instances that it had; they are kept while they may register again',
 };
+
+/**
+ * The same text whichever endpoint failed last, so that a long outage does not rewrite the status after each attempt. An
+ * endpoint that answers says more than one that is down.
+ */
+function summaryOf(failures: ReadonlyMap<number, RegistryError>): Pick<RegistryError, 'reason' | 'message'> | null {
+  const all = [...failures].toSorted(([a], [b]) => a - b).map(([, failure]) => failure);
+  const first = all.find(({ reason }) => reason !== 'Unreachable') ?? all[0];
+  if (first === undefined) return null;
+  return { reason: first.reason, message: first.message + (all.length > 1 ? ` (${all.length} endpoints fail)` : '') };
+}
 
 /** Other errors come from a driver that met data it cannot read. Their messages may quote that data. */
 function asFailure(link: Link, error: unknown): RegistryError {

@@ -27,6 +27,12 @@ it.each([
     { endpoints: ['http://[::1]:8848/nacos'], nacos: { namespace: 'shop' } },
   ],
   ['Zookeeper', {}, { endpoints: ['127.0.0.1:2181'], timeout: '6s', zookeeper: { prefix: '/' } }],
+  ['Zookeeper', { connTimeout: '2s', Prefix: '/s' }, { timeout: '2s', zookeeper: { prefix: '/s' } }],
+  [
+    'Consul',
+    { apiVersion: 'mesh.megaease.com/v1alpha1', metadata: { name: 'r' }, name: null, address: 'a:8500', token: '' },
+    { endpoints: ['http://a:8500'] },
+  ],
 ])("reads Easegress's %sServiceRegistry", (product, fields, spec) => {
   const { value, diagnostics } = read(`${product}ServiceRegistry`, fields);
   expect(diagnostics).toEqual([]);
@@ -36,6 +42,7 @@ it.each([
 it.each([
   [{ endpoints: ['etcd'] }, 'spec.endpoints[0]'],
   [{ endpoints: ['etcd:0'] }, 'spec.endpoints[0]'],
+  [{ endpoints: ['http://a:1/eureka/,http://b:1/eureka/'] }, 'spec.endpoints[0]'],
   [{ endpoints: ['http://a:1'], tls: {} }, 'spec.endpoints[0]'],
   [{ syncInterval: '0s' }, 'spec.syncInterval'],
   [{ consul: {} }, 'spec.consul'],
@@ -47,9 +54,20 @@ it.each([
   expect([value, diagnostics]).toMatchObject([null, [{ code: 'InvalidField', path }]]);
 });
 
-it('shows no password, not even one in the URL of an endpoint', () => {
-  const fields = { type: 'eureka', endpoints: ['http://me:canary@a/eureka'], auth: { password: 'canary' } };
+it.each([
+  'http://me:canary@a/eureka',
+  'http://me:canary&(*!#3$@a:8848',
+  'http://me:xQ+/canary+q@a:80',
+  'http://me:p@canary?@a',
+  'me:canary@a:8848/nacos',
+])('shows no password, not even that in the endpoint %s', (endpoint) => {
+  const fields = { type: 'eureka', endpoints: [endpoint], auth: { password: 'canary' } };
   const { object, diagnostics } = read('ServiceRegistry', fields);
   expect(diagnostics[0]?.message).toContain('put user and password into `auth`');
   expect(JSON.stringify([diagnostics, redactedObject(object)])).not.toContain('canary');
+});
+
+it('takes an empty namespace and group of Nacos for the default ones', () => {
+  const { value } = read('ServiceRegistry', { type: 'nacos', endpoints: ['a:1'], nacos: { namespace: '', group: '' } });
+  expect(value).toMatchObject({ spec: { nacos: { namespace: 'public', group: 'DEFAULT_GROUP' } } });
 });

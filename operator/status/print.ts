@@ -40,9 +40,10 @@ function registrySummary({ object, conditions, fields }: ObjectStatus): string |
   const isOwn = ({ type }: Condition): boolean =>
     type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
   const state = ready.reason === conditionReasons.unused ? 'not in use' : String(fields?.['state']);
+  const live = ready.message === '' ? 'live' : `live. ${ready.message}`;
   const told = [
     summary(conditions.filter(isOwn)),
-    ready.status === 'True' ? 'live' : `${state} (${ready.reason}), ${ready.message}`,
+    ready.status === 'True' ? live : `${state} (${ready.reason}), ${ready.message}`,
     ...conditions
       .filter((each) => each !== ready && !isOwn(each) && each.status === 'False')
       .map(({ type, reason, message }) => `not ${type.toLowerCase()} (${reason}), ${message}`),

@@ -10,6 +10,7 @@ import type { RegistryAccess } from '../result.ts';
 import { tenancyInput } from '../tenancy/options.ts';
 import { reachOf } from '../tenancy/servers.ts';
 import { optionalText } from '../values.ts';
+import { admittedRegistries, mostRegistries } from './admitted.ts';
 
 /** The operator's namespace, or ``. */
 export const registriesHome: InputKind<string> = { name: 'registries-home', level: 0, absent: '' };
@@ -31,6 +32,10 @@ export const registryCell: CellKind<Output> = {
     if (parsed === null || spec === undefined) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
     const { origin } = parsed.source;
     const faults: Diagnostic[] = [];
+    if (!read.get(admittedRegistries, namespace).includes(name)) {
+      const message = `namespace ${namespace} has ${mostRegistries} older ServiceRegistries, which is the limit; delete one`;
+      faults.push(diagnostic('TooManyRegistries', origin, '', message));
+    }
     const credentials: Partial<Record<keyof RegistryAccess['credentials'], string>> = {};
     const fields = [
       ...(['username', 'password', 'token'] as const).map((field) => ['auth', field, spec.auth?.[field]] as const),

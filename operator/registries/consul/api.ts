@@ -1,18 +1,28 @@
 // Requests to Consul, and the instances in its answers.
 
 import type { Instance } from '#operator/registries/driver.ts';
+import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Answer, Call, Link } from '#operator/registries/link.ts';
 import { type Fields, fieldsOf, itemsOf, tagsOf, textOf, unexpected, weightOf } from '#operator/registries/metadata.ts';
 
-export function request(link: Link, call: Call): Promise<Answer> {
+export async function request(link: Link, call: Call): Promise<Answer> {
   const { datacenter, namespace, partition } = link.spec.consul;
   // A Secret that was made from a file often ends with a line break.
   const token = link.credentials.token?.trim() ?? '';
-  return link.request({
+  const answer = await link.request({
     ...call,
     query: { dc: datacenter, ns: namespace, partition, ...call.query },
-    headers: token === '' ? {} : { 'x-consul-token': token },
+    // User and password are for a proxy in front of Consul.
+    headers: { ...link.basicAuthorization(), ...(token !== '' && { 'x-consul-token': token }) },
   });
+  const fault = answer.status === 500 ? answer.text : '';
+  if (/No cluster leader|No known Consul servers|rpc error getting client/.test(fault)) {
+    throw new RegistryError('Unreachable', 'Consul has no leader, or the agent cannot reach its servers');
+  }
+  if (fault.includes('No path to datacenter')) {
+    throw new RegistryError('BadResponse', 'Consul does not know the datacenter; check `consul.datacenter`');
+  }
+  return answer;
 }
 
 /** Consul cleans up paths after decoding them, so it cannot be asked for a name such as `a//b` or `..`. */

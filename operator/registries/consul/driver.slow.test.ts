@@ -6,6 +6,7 @@ import { registryContract } from '#test/support/registries/contract.ts';
 import { direct } from '#test/support/registries/direct.ts';
 import { follow } from '#test/support/registries/followed.ts';
 import { consulCases } from '#test/support/registries/http-cases.ts';
+import { startJsonServer } from '#test/support/registries/json-server.ts';
 
 registryContract('Consul', { start: startFakeConsul }, consulCases);
 
@@ -46,4 +47,25 @@ test('sends datacenter, namespace and partition', async () => {
   using own = await direct(server, { consul: { datacenter: 'east', namespace: 'shop', partition: 'p 1' } });
   await own.driver.read(own.link, 'orders');
   expect(Object.fromEntries(server.calls[0]?.query ?? [])).toEqual({ dc: 'east', ns: 'shop', partition: 'p 1' });
+});
+
+test('sends user and password to a proxy in front of Consul', async () => {
+  await using server = await startFakeConsul();
+  using own = await direct(server, {}, { username: 'me', password: 'secret' });
+  await own.driver.read(own.link, 'orders');
+  expect(server.calls[0]?.headers.authorization).toBe(`Basic ${btoa('me:secret')}`);
+});
+
+test.each([
+  [500, 'No cluster leader', 'Unreachable', 'has no leader'],
+  [500, 'No path to datacenter', 'BadResponse', '`consul.datacenter`'],
+  [503, '<html>Service Unavailable</html>', 'Unreachable', 'down or starting'],
+  [400, 'Client sent an HTTP request to an HTTPS server.', 'TLSFailed', 'use `https://`'],
+  [301, '', 'BadResponse', 'redirects are not followed'],
+  [404, '', 'BadResponse', 'the path in `endpoints`'],
+])('says what %i %s means', async (status, body, reason, words) => {
+  await using server = await startJsonServer(() => ({ status, body }));
+  using own = await direct({ spec: () => ({ type: 'consul', endpoints: [`127.0.0.1:${server.port}`] }) });
+  const message = expect.stringContaining(words) as unknown;
+  await expect(own.driver.read(own.link, 'orders')).rejects.toMatchObject({ reason, message });
 });

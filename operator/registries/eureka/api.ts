@@ -20,6 +20,8 @@ export interface Entry {
   readonly id: string;
   readonly status: string;
   readonly fields: Fields;
+  /** When Eureka answered, by its own clock. NaN if it did not say. */
+  readonly listedAt: number;
 }
 
 export interface Listing {
@@ -28,12 +30,10 @@ export interface Listing {
 }
 
 export function request(link: Link, call: Call): Promise<Answer> {
-  const { username, password = '' } = link.credentials;
-  const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
   return link.request({
     ...call,
     path: (link.endpoint.path === '' ? '/eureka' : '') + call.path,
-    headers: username === undefined ? {} : { authorization: basic },
+    headers: link.basicAuthorization(),
   });
 }
 
@@ -47,30 +47,32 @@ export async function fullListing(link: Link): Promise<Listing> {
     const message = 'Eureka answered 403: it is still starting, or `auth` lacks the permission to read';
     throw new RegistryError('Unauthorized', message);
   }
-  return listingOf(jsonOf(answer));
+  return listingOf(answer);
 }
 
-export function listingOf(json: unknown): Listing {
-  const { applications } = fieldsOf(json);
+export function listingOf(answer: Answer): Listing {
+  const { applications } = fieldsOf(jsonOf(answer));
   if (!isFields(applications)) throw unexpected('Eureka');
-  const entries = oneOrMany(applications['application']).flatMap(entriesOf);
+  const entries = oneOrMany(applications['application']).flatMap((each) => entriesOf(each, answer));
   return { hash: textOf(applications['apps__hashcode']), entries };
 }
 
-export function entriesOf(application: unknown): Entry[] {
+export function entriesOf(application: unknown, { headers }: Answer): Entry[] {
   if (!isFields(application)) throw unexpected('Eureka');
   const app = textOf(application['name']).toUpperCase();
+  const listedAt = Date.parse(headers.date ?? '');
   return oneOrMany(application['instance']).map((fields) => ({
     app,
     // Clients from before Eureka 1.2 have no id of their own.
     id: textOf(fields['instanceId']) || textOf(fields['hostName']),
     status: textOf(fields['status']),
     fields,
+    listedAt,
   }));
 }
 
 /** Returns null unless the instance is routable. */
-export function instanceOf(link: Link, { id, status, fields }: Entry): Instance | null {
+export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry): Instance | null {
   if (status !== 'UP') return null;
   const metadata = fieldsOf(fields['metadata']);
   const { port, secure } = portOf(fields);
@@ -82,7 +84,17 @@ export function instanceOf(link: Link, { id, status, fields }: Entry): Instance 
     scheme: secure ? 'https' : 'http',
     weight: weightOf(metadata['weight']),
     tags: tagsOf(metadata),
+    ...(hasExpired(fieldsOf(fields['leaseInfo']), listedAt) && { expired: true }),
   };
+}
+
+/** Eureka's caches are up to 210 s old, and it looks for expired leases once a minute. */
+const evictionSlackMs = 270_000;
+
+/** In self-preservation Eureka evicts nothing, and its API does not say so. Only the age of the leases shows it. */
+function hasExpired(lease: Fields, now: number): boolean {
+  const renewedAt = Number(lease['lastRenewalTimestamp']);
+  return renewedAt > 0 && renewedAt + Number(lease['durationInSecs']) * 1000 + evictionSlackMs < now;
 }
 
 export function portOf(fields: Fields): { readonly port: number; readonly secure: boolean } {

@@ -25,14 +25,28 @@ test('fetches the full list only at the start and when the hash differs (D4)', a
   await expect.poll(fullLists, soon).toBe(2);
 });
 
-test('keeps the instances if Eureka restarts empty between two polls (D3)', async () => {
+test('keeps the instances if Eureka restarts with only itself between two polls (D3)', async () => {
   await using server = await startFakeEureka();
   await server.put('orders', at(1));
   await using seen = await follow(server, ['orders']);
   await seen.is('live');
-  server.restart();
+  server.restart('eureka');
   await seen.is('stale', 'InstancesMissing');
   expect(seen.history).toEqual([['orders', ['192.0.2.1:1']]]);
+});
+
+test('counts instances whose lease has expired, as in self-preservation, and still uses them', async () => {
+  await using server = await startFakeEureka();
+  for (const [port, minutes] of [
+    [1, 2],
+    [2, 10],
+  ] as const) {
+    const leaseInfo = { durationInSecs: 90, lastRenewalTimestamp: Date.now() - minutes * 60_000 };
+    await server.register('orders', { instanceId: port, ipAddr: '192.0.2.1', port, leaseInfo });
+  }
+  await using seen = await follow(server, ['orders']);
+  await seen.is('live');
+  expect(seen.watcher.counts()).toMatchObject({ instances: 2, expired: 1 });
 });
 
 test('follows an old server without a list of changes, down to its last instance', async () => {

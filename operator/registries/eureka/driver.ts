@@ -29,13 +29,14 @@ export const eureka: Driver = {
     let roundAt = -Infinity;
     return poll(link, watch, async () => {
       const now = link.clock.now();
-      const recent = now - fullAt < fullIntervalMs && now - roundAt < longestGapMs;
-      const outcome = recent ? await applyChanges(link, copy) : 'unknown';
-      if (outcome !== 'equal') {
+      const outcome = now - roundAt < longestGapMs ? await applyChanges(link, copy) : 'unknown';
+      if (outcome !== 'equal' || now - fullAt >= fullIntervalMs) {
         const { entries } = await fullListing(link);
         // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.
-        if (outcome === 'different' && entries.length === 0 && hashOf(copy) !== '') {
-          throw new RegistryError('BadResponse', 'Eureka has lost all of its instances');
+        // The list is seldom empty then, because a server usually registers itself.
+        const known = [...copy.values()].reduce((sum, { size }) => sum + size, 0);
+        if (outcome === 'different' && known > 0 && entries.length * 2 <= known) {
+          throw new RegistryError('BadResponse', 'Eureka has lost most of its instances');
         }
         copy = new Map();
         for (const entry of entries) store(link, copy, entry);
@@ -63,7 +64,7 @@ async function applyChanges(link: Link, copy: Copy): Promise<'equal' | 'differen
   const answer = await request(link, { path: '/apps/delta' });
   // A server may have the list of changes switched off.
   if (answer.status === 403 || answer.status === 404) return 'unknown';
-  const { hash, entries } = listingOf(jsonOf(answer));
+  const { hash, entries } = listingOf(answer);
   for (const entry of entries) {
     if (entry.fields['actionType'] === 'DELETED') copy.get(entry.app)?.delete(entry.id);
     else store(link, copy, entry);
@@ -92,5 +93,5 @@ async function entriesOfService(link: Link, service: string): Promise<readonly E
     return (await fullListing(link)).entries.filter(({ app }) => app === service.toUpperCase());
   }
   const answer = await request(link, { path: appPath(service) });
-  return answer.status === 404 ? [] : entriesOf(fieldsOf(jsonOf(answer))['application']);
+  return answer.status === 404 ? [] : entriesOf(fieldsOf(jsonOf(answer))['application'], answer);
 }

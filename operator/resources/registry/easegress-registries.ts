@@ -1,6 +1,8 @@
 // Easegress has a kind for each product, such as ConsulServiceRegistry. This translates them to a ServiceRegistry, with
 // the defaults of Easegress. Unknown fields and invalid values pass through, so that the schema reports them.
 
+import { serviceRegistryKind } from './service-registry.ts';
+
 type Mapping = Readonly<Record<string, unknown>>;
 
 const translations: Readonly<Record<string, (fields: Mapping) => Mapping>> = {
@@ -45,16 +47,28 @@ export function isEasegressRegistry(kind: string): boolean {
 /** The document, or the `spec` of a custom resource, as that of a ServiceRegistry. */
 export function serviceRegistryOf(kind: string, document: Mapping): Mapping {
   const translate = (fields: Mapping): Mapping => translations[kind]?.(stated(fields)) ?? fields;
-  const { spec } = document;
+  const { apiVersion, kind: _kind, metadata, spec, ...fields } = document;
+  // EaseMesh writes the fields beside `metadata`.
+  if (apiVersion === 'mesh.megaease.com/v1alpha1' && spec === undefined) {
+    const { group, version } = serviceRegistryKind;
+    return { apiVersion: `${group}/${version}`, kind: 'ServiceRegistry', metadata, spec: translate(fields) };
+  }
   return {
     ...(isMapping(spec) ? { ...document, spec: translate(spec) } : translate(document)),
     kind: 'ServiceRegistry',
   };
 }
 
+/** Easegress ignores the case of field names, and its manual has these spellings. */
+const spellings: ReadonlyMap<string, string> = new Map([
+  ['connTimeout', 'conntimeout'],
+  ['Prefix', 'prefix'],
+]);
+
 /** Go writes absent values as empty ones. */
 function stated(fields: Mapping): Mapping {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => (value ?? '') !== ''));
+  const entries = Object.entries(fields).filter(([, value]) => (value ?? '') !== '');
+  return Object.fromEntries(entries.map(([name, value]) => [spellings.get(name) ?? name, value]));
 }
 
 function section(name: string, fields: Mapping): Mapping {

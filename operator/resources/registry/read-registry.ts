@@ -8,7 +8,13 @@ import { registryTypes, serviceRegistrySchema, type ServiceRegistrySpec } from '
 export function readRegistry(stated: Readonly<Record<string, unknown>>): Reading<ServiceRegistrySpec> {
   const { value, findings } = readFields(serviceRegistrySchema, stated, { at: ['spec'] });
   const all = value === null ? findings : [...findings, ...misfits(value, stated)];
-  return { value: all.some(isError) ? null : value, findings: all };
+  return { value: value === null || all.some(isError) ? null : withNacosDefaults(value), findings: all };
+}
+
+/** The console of Nacos 2 shows an empty ID for the namespace `public`, but its gRPC API takes that for another one. */
+function withNacosDefaults(spec: ServiceRegistrySpec): ServiceRegistrySpec {
+  const { namespace, group } = spec.nacos;
+  return { ...spec, nacos: { ...spec.nacos, namespace: namespace || 'public', group: group || 'DEFAULT_GROUP' } };
 }
 
 function misfits({ type, auth, tls, endpoints }: ServiceRegistrySpec, stated: Readonly<Record<string, unknown>>) {

@@ -27,6 +27,8 @@ export interface RegistryEndpoint {
 export function registryEndpoint(written: string): RegistryEndpoint | null {
   const hasScheme = written.includes('://');
   if (/[\s\\?#@]/.test(written) || (!hasScheme && !/:\d+(?:\/|$)/.test(written))) return null;
+  // Spring and ZooKeeper separate servers by commas. The second one must not be taken for a part of the path.
+  if (/,[\w.-]+:[\d/]/.test(written)) return null;
   const url = URL.parse(hasScheme ? written : `http://${written}`);
   if (url === null || !/^https?:$/.test(url.protocol) || url.port === '0') return null;
   const secure = url.protocol === 'https:';
@@ -35,7 +37,7 @@ export function registryEndpoint(written: string): RegistryEndpoint | null {
 }
 
 const endpointField = text('A URL or `host:port`.', 2048).refine((written) => registryEndpoint(written) !== null, {
-  error: '`host:port` or a URL such as `http://consul:8500`, without a query; put user and password into `auth`',
+  error: 'one `host:port` or URL, such as `http://consul:8500`, without a query; put user and password into `auth`',
 });
 
 const secretText = (description: string, max = 8192) => sourced(text(description, max).meta({ secret: true }));
@@ -63,7 +65,7 @@ export const serviceRegistrySchema = z.strictObject({
   timeout: interval('Timeout for connecting, and for a response that is due at once.').default('10s'),
   auth: z
     .strictObject({
-      username: openText('User name, for etcd, Eureka, Nacos and ZooKeeper.', 1024).optional(),
+      username: openText('User name. For Consul, that of a proxy with Basic authentication.', 1024).optional(),
       password: secretText('Password of that user.').optional(),
       token: secretText('ACL token, for Consul.').optional(),
     })

@@ -16,4 +16,11 @@ export const poolDiagnostics = {
     remedy:
       'Create the ServiceRegistry or the ReferenceGrant, or correct the name. In a cluster, set `registries.enabled: true` in the values of the chart.',
   },
+  TooManyRegistries: {
+    severity: 'error',
+    title: 'Namespace has too many ServiceRegistries',
+    cause: 'A namespace may have 64 ServiceRegistries. The newer ones are not read.',
+    remedy:
+      'Delete a ServiceRegistry, or move it to another namespace. One ServiceRegistry serves any number of pools.',
+  },
 } as const;

@@ -1,0 +1,21 @@
+// Bounds the ServiceRegistries of a namespace, because each holds connections and responses in the operator.
+
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { CellKind, InputKind } from '../graph.ts';
+import type { Group } from '../group.ts';
+
+export const mostRegistries = 64;
+
+/** The names of the ServiceRegistries, oldest first. Key: the namespace. */
+export const registryClaims: InputKind<Group<string> | null> = { name: 'registry-claims', level: 0, absent: null };
+
+/** The names of those that are used. A cell of its own, so that one more refused object does not run all others. */
+export const admittedRegistries: CellKind<readonly string[]> = {
+  name: 'admitted-registries',
+  level: 1,
+  same: sameValue,
+  compute(namespace, read) {
+    const claims = read.get(registryClaims, namespace)?.entries() ?? [];
+    return Array.from(claims, ([, name]) => name).slice(0, mostRegistries);
+  },
+};

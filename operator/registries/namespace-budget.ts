@@ -1,0 +1,28 @@
+// Bounds what the registries of one namespace make the operator and the proxies hold.
+
+import type { Instance } from './driver.ts';
+import { RegistryError } from './registry-error.ts';
+
+/** In all registries of a namespace. An instance counts once more for each KiB of its tags. */
+export const mostInstancesOfNamespace = 100_000;
+
+export class NamespaceBudget {
+  private used = 0;
+
+  /** Null if `next` may take the place of `former`. */
+  refusalOf(former: readonly Instance[], next: readonly Instance[]): RegistryError | null {
+    if (this.used - sizeOf(former) + sizeOf(next) <= mostInstancesOfNamespace) return null;
+    const limit = `the registries of a namespace may deliver ${mostInstancesOfNamespace} instances`;
+    return new RegistryError('TooMany', `${limit}; remove pools, or move a ServiceRegistry to another namespace`);
+  }
+
+  replace(former: readonly Instance[], next: readonly Instance[]): void {
+    this.used += sizeOf(next) - sizeOf(former);
+  }
+}
+
+function sizeOf(instances: readonly Instance[]): number {
+  let size = 0;
+  for (const { tags = [] } of instances) size += 1 + Math.floor(tags.reduce((sum, tag) => sum + tag.length, 0) / 1024);
+  return size;
+}
