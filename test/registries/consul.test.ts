@@ -7,7 +7,7 @@ import { registryContract } from '#test/support/registries/contract.ts';
 import { follow } from '#test/support/registries/followed.ts';
 import { consulCases } from '#test/support/registries/http-cases.ts';
 
-registryContract('Consul', { start: () => startConsul(), manyServices: 2000 }, consulCases);
+registryContract('Consul', { start: () => startConsul(), isFullSize: true }, consulCases);
 
 test('keeps the instances when Consul restarts without its data, until they register again (D2, D4)', async () => {
   await using first = await startConsul();

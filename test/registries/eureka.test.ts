@@ -15,7 +15,7 @@ import { eurekaCases } from '#test/support/registries/http-cases.ts';
 // Tomcat refuses an encoded slash in a path.
 const refusesName = (name: string): boolean => name.includes('/');
 
-registryContract('Eureka', { start: startEureka, refusesName }, eurekaCases);
+registryContract('Eureka', { start: startEureka, refusesName, isFullSize: true }, eurekaCases);
 
 async function startEureka(): Promise<EurekaServer> {
   const script = path.join(import.meta.dirname, '../../hack/test-servers/spring.sh');

@@ -4,5 +4,5 @@ import { registryContract } from '#test/support/registries/contract.ts';
 import { startEtcd } from '#test/support/registries/etcd-server.ts';
 import { startZooKeeper } from '#test/support/registries/zookeeper-server.ts';
 
-registryContract('etcd', { start: startEtcd, manyServices: 2000 });
-registryContract('ZooKeeper', { start: startZooKeeper, manyServices: 2000 });
+registryContract('etcd', { start: startEtcd, isFullSize: true });
+registryContract('ZooKeeper', { start: startZooKeeper, isFullSize: true });

@@ -1,5 +1,5 @@
-// There is no real Nacos server here: Nacos publishes none to a package registry. The real Java client talks to the
-// stand-in instead, which shows that the stand-in and the driver speak the protocol as that client does.
+// The contract of the drivers at full size, with a real Nacos 3. Nothing makes it expire a token early, so that and the
+// HTTP API of Nacos 2 are only tested with the stand-in.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,32 +7,49 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { reservePort } from '#test/support/ports.ts';
 import { registryContract } from '#test/support/registries/contract.ts';
 import { direct } from '#test/support/registries/direct.ts';
 import { follow } from '#test/support/registries/followed.ts';
-import { startFakeNacos } from '#test/support/registries/nacos.ts';
+import { announcesEveryField } from '#test/support/registries/http-cases.ts';
+import { startNacos } from '#test/support/registries/nacos-server.ts';
+import type { RegistryServer } from '#test/support/registries/registry-server.ts';
 
-const start = () => startFakeNacos({ api: 'v3', grpc: true });
+const refusesName = (name: string): boolean => /[^!-~]/.test(name);
 
-registryContract('a stand-in for Nacos', { start, manyServices: 2000 });
+registryContract('Nacos', { start: startNacos, refusesName, isFullSize: true }, (server) => {
+  announcesEveryField(server);
 
-test('the real Java client and the driver see the instances of each other through the stand-in', async () => {
+  test.each(['gRPC', 'HTTP'])('follows changes over %s beside a name that Nacos refuses (D1, D10)', async (way) => {
+    const closed = way === 'HTTP' && { grpcPort: await reservePort() };
+    await using seen = await follow(server(), [way, 'a b'], {
+      spec: ({ nacos }) => ({ nacos: { ...nacos, ...closed } }),
+    });
+    await seen.is('stale', 'BadResponse');
+    await server().put(way, { id: 'a', address: '192.0.2.1', port: 1 });
+    await seen.has(way, ['192.0.2.1:1']);
+    expect(seen.watcher.state.message).toContain('service "a b": Nacos refuses the name');
+  });
+
+  test('the real Java client and the driver see the instances of each other', { timeout: 900_000 }, () =>
+    meetJavaClient(server()),
+  );
+});
+
+async function meetJavaClient(server: RegistryServer): Promise<void> {
   const script = path.join(import.meta.dirname, '../../hack/test-servers/spring.sh');
   const classPath = execFileSync('bash', [script, 'nacos'], { encoding: 'utf8' }).trim();
-  await using server = await start();
   using home = mkdtempDisposableSync(path.join(tmpdir(), 'nacos-'));
-  const [port = 0, grpcPort = 0] = server.ports;
   const flags = [
     ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', classPath, `-Duser.home=${home.path}`],
-    [`-Dnacos.server.grpc.port.offset=${grpcPort - port}`],
-    [path.join(import.meta.dirname, 'NacosClient.java'), `127.0.0.1:${port}`],
+    [path.join(import.meta.dirname, 'NacosClient.java'), `127.0.0.1:${server.ports[0]}`],
   ];
   const client = spawn('java', flags.flat());
   const exited = once(client, 'exit');
   let output = '';
   for (const stream of [client.stdout, client.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
   try {
-    await expect.poll(() => output, { timeout: 90_000 }).toContain('instances [192.0.2.1:8080]');
+    await expect.poll(() => output, { timeout: 180_000 }).toContain('instances [192.0.2.1:8080]');
     await using seen = await follow(server, ['orders']);
     await seen.has('orders', ['192.0.2.1:8080']);
     using own = await direct(server);
@@ -44,4 +61,4 @@ test('the real Java client and the driver see the instances of each other throug
     client.kill('SIGKILL');
     await exited;
   }
-});
+}

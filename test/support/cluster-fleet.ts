@@ -5,7 +5,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { accessRules } from '#operator/kubernetes/access.ts';
+import { type AccessRule, accessRules } from '#operator/kubernetes/access.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/kubeconfig.ts';
 import { kubeconfigText } from './api-server.ts';
 import { Fleet, until, type FleetOptions, type Member } from './fleet.ts';
@@ -106,9 +106,11 @@ export class ClusterFleet implements AsyncDisposable {
     return join(this.dir, `proxy-${proxy}.token`);
   }
 
-  /** What the chart lets operators do; `endpoints: false` takes EndpointSlices away. */
-  grant({ endpoints = true } = {}): Promise<void> {
-    const rules = accessRules.filter(({ resources }) => endpoints || !resources.includes('endpointslices'));
+  /** What the chart lets operators do; `endpoints: false` takes EndpointSlices away, and `more` adds a feature's rules. */
+  grant({ endpoints = true, more = [] as readonly AccessRule[] } = {}): Promise<void> {
+    const rules = [...accessRules, ...more].filter(
+      ({ resources }) => endpoints || !resources.includes('endpointslices'),
+    );
     return grantRoles({ rules, release, account: this.account, own: this.namespace, watched: null });
   }
 

@@ -2,15 +2,20 @@
 // same for all registries. Intervals are short, and times are only judged with EASEGRESS_JUDGE=figures.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { trimHeap } from '#proxy/process/trim.ts';
 import { AnnouncementKeeper } from '#operator/registries/announce/keeper.ts';
 import type { Announcement } from '#operator/registries/driver.ts';
 import { serviceRegistrySchema } from '#operator/resources/registry/service-registry.ts';
 import { judgesFigures } from '#test/support/judged.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { driverOf, follow, soon } from './followed.ts';
+import { driverOf, follow, soon, within } from './followed.ts';
+import { gatewayCases } from './gateway-cases.ts';
 import type { ContractOptions, RegistryServer, TestInstance } from './registry-server.ts';
 
 type Server = () => RegistryServer;
+
+/** A change may take a second, plus the interval of a registry that is polled. */
+const changeMs = 1050;
 
 const instance = (n: number, port = 8080): TestInstance => ({ id: `i${n}`, address: `192.0.2.${n}`, port });
 const at = (...numbers: number[]): string[] => numbers.map((n) => `192.0.2.${n}:8080`);
@@ -23,14 +28,19 @@ export function registryContract<S extends RegistryServer>(
 ): void {
   describe(title, () => {
     let server: S;
-    beforeAll(async () => void (server = await options.start()));
-    afterAll(() => server[Symbol.asyncDispose]());
+    const run = new AsyncDisposableStack();
+    // The first start also downloads the server.
+    beforeAll(async () => void (server = run.use(await options.start())), 900_000);
+    afterAll(() => run.disposeAsync());
     changes(() => server, options);
     outages(() => server);
     badAnswers(() => server);
     security(() => server);
     announcements(() => server);
     more?.(() => server);
+    if (options.isFullSize === true) gatewayCases(() => server);
+    // Last, because Eureka sends all recent changes with each poll.
+    manyServices(() => server, options.isFullSize === true ? 2000 : 50);
   });
 }
 
@@ -38,20 +48,18 @@ async function fill(server: RegistryServer, service: string, ...numbers: number[
   for (const n of numbers) await server.put(service, instance(n));
 }
 
-function changes(server: Server, { refusesName, manyServices = 50 }: ContractOptions): void {
+function changes(server: Server, { refusesName }: ContractOptions): void {
   test('follows instances that appear, go, move and stop being routable (D1)', async () => {
     await using seen = await follow(server(), ['d1']);
     await seen.is('live');
     await fill(server(), 'd1', 1, 2, 3);
-    await seen.has('d1', at(1, 2, 3));
+    await within(changeMs, seen.has('d1', at(1, 2, 3)));
     await server().remove('d1', 'i1');
-    const changed = performance.now();
-    await seen.has('d1', at(2, 3));
-    expect(judgesFigures ? performance.now() - changed : 0).toBeLessThan(1500);
+    await within(changeMs, seen.has('d1', at(2, 3)));
     await server().put('d1', instance(2, 9090));
-    await seen.has('d1', ['192.0.2.2:9090', ...at(3)]);
+    await within(changeMs, seen.has('d1', ['192.0.2.2:9090', ...at(3)]));
     await server().put('d1', { ...instance(3), routable: false });
-    await seen.has('d1', ['192.0.2.2:9090']);
+    await within(changeMs, seen.has('d1', ['192.0.2.2:9090']));
   });
 
   test('follows a service that a pool names later, also for the second time (D1)', async () => {
@@ -67,27 +75,12 @@ function changes(server: Server, { refusesName, manyServices = 50 }: ContractOpt
     await seen.has('late', at(2, 3));
   });
 
-  test(`reads ${manyServices} services, and one change touches one of them (D5)`, async () => {
-    const names = Array.from({ length: manyServices }, (_, i) => `d5-${i}`);
-    for (let i = 0; i < names.length; i += 25) {
-      await Promise.all(names.slice(i, i + 25).map((name) => fill(server(), name, 1, 2, 3, 4, 5)));
-    }
-    const begun = performance.now();
-    await using seen = await follow(server(), names);
-    await expect.poll(() => seen.watcher.counts().instances, soon).toBe(manyServices * 5);
-    expect(judgesFigures ? performance.now() - begun : 0).toBeLessThan(5000);
-    const before = seen.history.length;
-    await fill(server(), 'd5-1', 6);
-    await seen.has('d5-1', at(1, 2, 3, 4, 5, 6));
-    expect(seen.history.slice(before).map(([name]) => name)).toEqual(['d5-1']);
-  });
-
   test('empties a service that drains, and fills it again (D8)', async () => {
     await fill(server(), 'd8', 1, 2);
     await using seen = await follow(server(), ['d8']);
     await seen.has('d8', at(1, 2));
     for (const id of ['i1', 'i2']) await server().remove('d8', id);
-    await seen.has('d8', []);
+    await within(changeMs, seen.has('d8', []));
     await seen.is('live');
     await fill(server(), 'd8', 3);
     await seen.has('d8', at(3));
@@ -113,6 +106,33 @@ function changes(server: Server, { refusesName, manyServices = 50 }: ContractOpt
     for (const name of held) await fill(server(), name, 99);
     for (const [i, name] of held.entries()) await seen.has(name, at(i + 1, 99).toSorted());
   });
+}
+
+function manyServices(server: Server, count: number): void {
+  test(`reads ${count} services, and one change touches one of them (D5)`, { timeout: 600_000 }, async () => {
+    const names = Array.from({ length: count }, (_, i) => `d5-${i}`);
+    for (let i = 0; i < names.length; i += 25) {
+      await Promise.all(names.slice(i, i + 25).map((name) => fill(server(), name, 1, 2, 3, 4, 5)));
+    }
+    await expect.poll(() => server().list(`d5-${count - 1}`), soon).toHaveLength(5);
+    // At this size, a poll every 50 ms would keep the server busy.
+    const pollMs = count > 50 ? 1000 : 50;
+    const patient = { ...soon, timeout: 120_000 };
+    const held = liveBytes();
+    await using seen = await follow(server(), names, { spec: () => ({ syncInterval: `${pollMs}ms`, timeout: '60s' }) });
+    await within(5000, expect.poll(() => seen.watcher.counts().instances, patient).toBe(count * 5));
+    if (judgesFigures) expect(liveBytes() - held).toBeLessThan(150e6);
+    const before = seen.history.length;
+    await fill(server(), 'd5-1', 6);
+    await within(pollMs + changeMs, seen.has('d5-1', at(1, 2, 3, 4, 5, 6)));
+    expect(seen.history.slice(before).map(([name]) => name)).toEqual(['d5-1']);
+  });
+}
+
+function liveBytes(): number {
+  if (judgesFigures) trimHeap();
+  const { heapUsed, external } = process.memoryUsage();
+  return heapUsed + external;
 }
 
 function outages(server: Server): void {
@@ -155,13 +175,13 @@ function outages(server: Server): void {
     const before = seen.history.length;
     await server().breakHistory();
     await fill(server(), 'd4', 3);
-    await seen.has('d4', at(1, 2, 3));
+    await within(5000, seen.has('d4', at(1, 2, 3)));
     seen.relay.play('down');
     await seen.is('stale');
     await server().remove('d4', 'i1');
     await server().breakHistory();
     seen.relay.play('pass');
-    await seen.has('d4', at(2, 3));
+    await within(5000, seen.has('d4', at(2, 3)));
     expect(seen.history.slice(before).map(([, places]) => places)).toEqual([at(1, 2, 3), at(2, 3)]);
   });
 }
@@ -202,7 +222,9 @@ function badAnswers(server: Server): void {
     await seen.is('stale', 'InstancesMissing');
     await seen.has('restart', at(1, 2));
     await fill(server(), 'restart', 3);
-    await seen.has('restart', at(3));
+    await seen.has('restart', at(1, 2, 3));
+    await fill(server(), 'restart', 4);
+    await seen.has('restart', at(3, 4));
     await seen.is('live');
   });
 }
@@ -217,6 +239,7 @@ function security(server: Server): void {
     const client = authority.client('gateway');
     await using distrusting = await follow(server(), ['tls'], { tls, credentials: { ...client, ca: stranger.ca } });
     await distrusting.is('syncing', 'TLSFailed');
+    expect(distrusting.watcher.state.message).toContain('set `tls.ca`');
     await using anonymous = await follow(server(), ['tls'], { tls, credentials: { ca } });
     await anonymous.is('syncing', 'TLSFailed');
     await using trusted = await follow(server(), ['tls'], { tls, credentials: { ...client, ca } });
@@ -278,6 +301,6 @@ function announcements(server: Server): void {
     await using _keeper = keeper('three', [entry('again', 1)]);
     await lists('again', at(1));
     await server().forget('again');
-    await lists('again', at(1));
+    await within(100 + changeMs, lists('again', at(1)));
   });
 }

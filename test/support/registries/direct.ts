@@ -12,7 +12,11 @@ export interface Direct extends Disposable {
 }
 
 /** `settings` are added to the spec of the server. */
-export async function direct(server: RegistryServer, settings = {}, credentials: Credentials = {}): Promise<Direct> {
+export async function direct(
+  server: Pick<RegistryServer, 'spec'>,
+  settings = {},
+  credentials: Credentials = {},
+): Promise<Direct> {
   const spec = serviceRegistrySchema.parse({ ...server.spec({ tls: false, portOf: (port) => port }), ...settings });
   const closed = new AbortController();
   const link = new Link({ spec, credentials, turn: 0, allows: (to) => to === '127.0.0.1', signal: closed.signal });

@@ -59,8 +59,8 @@ export interface FakeEureka extends EurekaServer {
   readonly calls: readonly Call[];
   /** Like old servers, it then has no list of changes, and writes a list of one as its element. */
   isOld: boolean;
-  /** Loses all instances and changes, without closing a connection. */
-  restart(): void;
+  /** Loses all instances and changes, without closing a connection, and registers itself as `self`. */
+  restart(self: string): void;
 }
 
 export async function startFakeEureka(): Promise<FakeEureka> {
@@ -104,8 +104,12 @@ export async function startFakeEureka(): Promise<FakeEureka> {
     ...eurekaClient(http.port),
     calls: http.calls,
     isOld: false,
-    restart() {
-      for (const each of [registry, changes]) each.clear();
+    restart(self) {
+      const instance = { app: self.toUpperCase(), instanceId: self, status: 'UP', actionType: 'ADDED' };
+      for (const each of [registry, changes]) {
+        each.clear();
+        each.set(`${instance.app}/${self}`, instance);
+      }
     },
     breakHistory() {
       changes.clear();

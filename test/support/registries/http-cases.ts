@@ -6,7 +6,7 @@ import type { Announcement } from '#operator/registries/driver.ts';
 import type { ConsulServer } from './consul.ts';
 import { direct } from './direct.ts';
 import type { EurekaServer } from './eureka.ts';
-import { follow } from './followed.ts';
+import { follow, soon } from './followed.ts';
 import type { RegistryServer } from './registry-server.ts';
 
 export function announcesEveryField(server: () => RegistryServer): void {
@@ -16,13 +16,15 @@ export function announcesEveryField(server: () => RegistryServer): void {
     const listed = { address: '192.0.2.7', port: 8443, scheme: 'https', weight: 3 } as const;
     const announcement: Announcement = { ...listed, service: 'Full', id: 'shop/full:ü', tags: ['blue', 'v=2'] };
     await driver.announcer.put(link, 'gateway/shop', announcement);
-    expect(await driver.announcer.list(link, 'gateway/shop')).toEqual([announcement]);
+    // Nacos lists a change half a second later.
+    const announced = () => driver.announcer.list(link, 'gateway/shop');
+    await expect.poll(announced, soon).toEqual([announcement]);
     expect(await driver.read(link, 'Full')).toMatchObject([
       { ...listed, tags: expect.arrayContaining(['blue', 'v=2']) as unknown },
     ]);
     await driver.announcer.remove(link, 'gateway/shop', announcement);
     await driver.announcer.remove(link, 'gateway/shop', announcement);
-    expect(await driver.announcer.list(link, 'gateway/shop')).toEqual([]);
+    await expect.poll(announced, soon).toEqual([]);
   });
 }
 

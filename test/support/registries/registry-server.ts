@@ -52,6 +52,6 @@ export interface ContractOptions {
   start(): Promise<RegistryServer>;
   /** Names that this registry cannot hold. */
   readonly refusesName?: (name: string) => boolean;
-  /** The size of D5. Default: 50. */
-  readonly manyServices?: number;
+  /** D5 has 2,000 services instead of 50, and the checks also run through a whole gateway. */
+  readonly isFullSize?: boolean;
 }
