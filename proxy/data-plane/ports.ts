@@ -28,7 +28,7 @@ import { connectionRecord } from './connection-record.ts';
 import { type Backends, ServiceRoute } from './passthrough-route.ts';
 import type { PortTls } from './port-tls.ts';
 import type { RequestObserver } from '#proxy/records/record.ts';
-import type { PortState, ShedRequest } from '#proxy/requests/listener-runtime.ts';
+import type { DescribeFailure, PortState, ShedRequest } from '#proxy/requests/listener-runtime.ts';
 import { createRequestHandler } from '#proxy/requests/request.ts';
 import type { Hosts } from './routes.ts';
 import { blockOf, connectionsKey } from '#proxy/threads/shared-memory.ts';
@@ -38,7 +38,7 @@ import type { Tunnels } from '#proxy/requests/tunnels.ts';
 import type { Tracing } from '#proxy/tracing/tracing.ts';
 
 /** Returns a handler that sees the requests of a listener before the router does. */
-export type AroundHandler = (listener: string, next: ExchangeHandler) => ExchangeHandler;
+export type AroundHandler = (listener: string, next: ExchangeHandler, hosts: Hosts) => ExchangeHandler;
 
 /**
  * Called for errors outside of requests: slow request heads, clients that stop reading, and connections closed to free
@@ -53,6 +53,7 @@ export interface PortKit {
   readonly observer: RequestObserver;
   readonly tracing?: Tracing;
   readonly around?: AroundHandler | undefined;
+  readonly failuresOf?: ((listener: string) => DescribeFailure) | undefined;
   readonly trustedPeers: CidrSet;
   /** Default: true. */
   readonly requestIds?: boolean;
@@ -210,10 +211,11 @@ export class Ports {
       observer: this.kit.observer,
       tracing: this.kit.tracing,
       onShed: (what) => this.kit.onShed?.(what),
+      describeFailure: this.kit.failuresOf?.(name),
       now: () => performance.now(),
       wallClock: () => Date.now(),
     });
-    return this.kit.around?.(name, handler) ?? handler;
+    return this.kit.around?.(name, handler, this.scope.hosts(name)) ?? handler;
   }
 }
 

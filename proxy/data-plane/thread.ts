@@ -37,6 +37,7 @@ import { RequestKeeper } from '#proxy/sample/request-keeper.ts';
 import type { RequestObserver } from '#proxy/records/record.ts';
 import type { AroundHandler } from './ports.ts';
 import { PortTls } from './port-tls.ts';
+import type { DescribeFailure } from '#proxy/requests/listener-runtime.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/threads/thread-host.ts';
@@ -48,6 +49,7 @@ import { Tracing } from '#proxy/tracing/tracing.ts';
 /** Functions cannot be copied to a worker, so these need `threads: 0`. */
 export interface RequestHooks {
   readonly around: AroundHandler;
+  readonly failuresOf: (listener: string) => DescribeFailure;
   readonly observer: RequestObserver;
 }
 
@@ -201,6 +203,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       tracing,
       observer,
       around: start.hooks?.around,
+      failuresOf: start.hooks?.failuresOf,
       trustedPeers: new CidrSet(start.trustedPeers),
       requestIds: start.requestIds ?? true,
       relays: new CidrSet(start.proxyProtocolFrom ?? []),

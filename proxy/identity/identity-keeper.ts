@@ -72,9 +72,10 @@ export class IdentityKeeper implements AsyncDisposable {
     return member === null ? {} : { [serviceClaimHeader]: `${member.namespace}/${member.name}` };
   }
 
-  /** Uses the stored certificate, if there is one. */
+  /** Uses the stored certificate until an operator answers. It may be of a former root or ServiceAccount. */
   async load(): Promise<void> {
-    this.identity = await loadIdentity(this.options.stateDir, this.owner);
+    const stored = await loadIdentity(this.options.stateDir, this.owner);
+    this.identity = stored === null ? null : { ...stored, renewAt: 0 };
     if (this.identity !== null && this.isValid) this.use(this.identity);
   }
 
@@ -92,8 +93,11 @@ export class IdentityKeeper implements AsyncDisposable {
   }
 
   notReady(): string | null {
-    if (!this.delaysReadiness) return null;
-    return `waiting for a certificate of the mesh${this.lastError === '' ? '' : `: ${this.lastError}`}`;
+    const cause = this.lastError === '' ? '' : `: ${this.lastError}`;
+    if (this.options.member !== null && this.hasExpired) {
+      return `the certificate of the mesh has expired, and no operator has renewed it${cause}`;
+    }
+    return this.delaysReadiness ? `waiting for a certificate of the mesh${cause}` : null;
   }
 
   register(metrics: Metrics): void {
@@ -119,14 +123,24 @@ export class IdentityKeeper implements AsyncDisposable {
     return (this.identity?.expiresAt ?? 0) > Date.now();
   }
 
+  private get hasExpired(): boolean {
+    return this.identity !== null && !this.isValid;
+  }
+
   private async run(): Promise<void> {
     const { signal } = this.stopped;
     let failures = 0;
+    let wasExpired = false;
     while (!signal.aborted) {
       let waitMs = (this.identity?.renewAt ?? 0) - Date.now();
       if (waitMs <= 0) {
         failures = (await this.renew()) ? 0 : failures + 1;
         waitMs = backOff(failures, this.isValid ? retryTimes : urgentTimes, Math.random);
+        if (this.hasExpired && !wasExpired && !signal.aborted) {
+          const message = 'the mesh certificate has expired; calls with mutual TLS fail until an operator renews it';
+          this.options.log.error({ reason: this.lastError }, message);
+        }
+        wasExpired = this.hasExpired;
       }
       // It only rejects when the keeper stops.
       await delay(Math.min(waitMs, longestSleepMs), undefined, { signal, ref: false }).catch(() => {});

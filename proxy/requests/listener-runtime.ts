@@ -1,5 +1,7 @@
 // What the request path needs of a listener: the current routes and pipelines, and the observers for metrics and logs.
 
+import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
+import type { Body, Peer, ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { RequestCount } from '#proxy/listeners/figures.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { CidrSet } from '#proxy/primitives/ip.ts';
@@ -11,6 +13,21 @@ import type { Tunnels } from './tunnels.ts';
 
 /** Reason for shedding load: memory of the thread, concurrent requests of the port, or memory share of the address. */
 export type ShedRequest = 'request' | 'inFlight' | 'address';
+
+/** Why the proxy answers a request itself. */
+export interface OwnFailure {
+  readonly code: ProxyErrorCode;
+  readonly detail: string;
+  readonly peer: Peer;
+  readonly authority: string;
+  /** `` if the request has no route. */
+  readonly pipelineTitle: string;
+  /** The server that was tried last, or ``. */
+  readonly endpoint: string;
+}
+
+/** May change the head of the response, and returns its body. */
+export type DescribeFailure = (head: ResponseHead, failure: OwnFailure) => Body | null;
 
 /** The listener that has received the request. */
 export interface ListenerRuntime {
@@ -25,6 +42,8 @@ export interface ListenerRuntime {
   readonly observer: RequestObserver;
   readonly tracing?: Pick<Tracing, 'begin' | 'end'> | undefined;
   readonly onShed?: (what: ShedRequest) => void;
+  /** Only for sidecars. The gateway's own responses are empty. */
+  readonly describeFailure?: DescribeFailure | undefined;
   readonly port: PortState;
   /** Whether requests get IDs for the access log and for upstream servers. */
   readonly requestIds: boolean;

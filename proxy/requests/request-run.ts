@@ -7,7 +7,7 @@
 
 import { requestOver } from '#proxy/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/exchange/error.ts';
-import type { Exchange, Outcome, ResponseHead } from '#proxy/exchange/exchange.ts';
+import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { grpcAnswer, isGrpc, readTimeout } from '#proxy/exchange/grpc.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
@@ -293,16 +293,26 @@ export class RequestRun {
     if (this.answered) return;
     this.answered = true;
     const own = this.ownFailure(response);
-    const { body } = response;
+    let { body } = response;
     let head: ResponseHead = response;
     if (own !== null && this.isCall) {
       this.translated = true;
       head = grpcAnswer(own, response.status, response.headers);
     }
+    if (own !== null) body ??= this.describe(head, own);
     this.responseHeaders = head.headers;
     if (head.status === 101) this.openTunnel();
     if (body === null) this.deadline?.stop();
     this.exchange.respond(head, body === null ? null : (this.deadline?.wrap(body) ?? body));
+  }
+
+  private describe(head: ResponseHead, code: ProxyErrorCode): Body | null {
+    const { describeFailure } = this.listener;
+    if (describeFailure === undefined) return null;
+    const { ctx, authority, pipelineTitle } = this;
+    const detail = this.refusal === null ? (ctx?.failure?.message ?? '') : this.refusalDetail;
+    const endpoint = ctx?.upstreamNotes?.at(-1)?.endpoint ?? '';
+    return describeFailure(head, { code, detail, peer: this.exchange.peer, authority, pipelineTitle, endpoint });
   }
 
   /** From now on, bytes are relayed between the sockets. The pipelines are released. */

@@ -16,10 +16,12 @@ import { trimHeap } from '#proxy/process/trim.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
+import { withConnect } from './connect.ts';
+import { incomingFailures, outgoingFailures } from './failures.ts';
 import { openRegistry } from './registry/open.ts';
 import { byServicePort } from './registry/ports.ts';
 import type { Relayed } from './registry/service-port.ts';
-import { byServiceHeader } from './service-header.ts';
+import { byServiceHeader, withoutServiceHeader } from './service-header.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
 
@@ -42,6 +44,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const outgoing = sidecarListener(service, 'outgoing');
   const calls = new CallMetrics(service);
   const relayed: Relayed = new Map();
+  let uncertified = (): string | null => null;
   const proxy = run.use(
     await startProxy(
       { ...settings, stateDir: unitsFolder(settings) },
@@ -50,7 +53,12 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
         sidecar: { member: service, stateDir: settings.stateDir },
         hooks: {
           observer: calls,
-          around: (listener, next) => (listener === outgoing ? byServicePort(relayed, byServiceHeader(next)) : next),
+          around(listener, next, hosts) {
+            if (listener !== outgoing) return withoutServiceHeader(next);
+            return byServicePort(relayed, byServiceHeader(withConnect((host) => hosts.choose(host) !== null, next)));
+          },
+          failuresOf: (listener) =>
+            listener === outgoing ? outgoingFailures(service, () => uncertified()) : incomingFailures(service),
         },
         sink: (runtime) => sink.before(runtime),
         notReady: (runtime) => unserved(runtime, settings),
@@ -58,6 +66,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
     ),
   );
   const { runtime, identity } = proxy;
+  uncertified = () => identity.notReady();
   proxy.metrics.collect((format) => calls.render(format));
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
   const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings) ?? identity.notReady();
@@ -73,10 +82,20 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
             log,
           }),
         );
-  void identity.certified.then(() => announcer?.tell());
+  let wasReady = false;
+  const tell = (): void => {
+    announcer?.tell();
+    const isReady = notReady() === null;
+    if (isReady && !wasReady) {
+      const ports = { outgoing: portOf('outgoing'), incoming: portOf('incoming') };
+      log.info({ service: `${service.namespace}/${service.name}`, ...ports }, 'the sidecar is ready');
+    }
+    wasReady = isReady;
+  };
+  void identity.certified.then(tell);
   let told: string | null = null;
   sink.onChange(() => {
-    announcer?.tell();
+    tell();
     registry?.refresh();
     const reason = runtime.notReady() === null ? unserved(runtime, settings) : null;
     if (reason !== null && reason !== told) log.warn({ reason }, 'the sidecar is not ready');

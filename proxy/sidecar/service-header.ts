@@ -17,3 +17,11 @@ export function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
     next(exchange);
   };
 }
+
+/** For incoming calls. A client of the gateway could otherwise choose whom an application calls that passes on all headers. */
+export function withoutServiceHeader(next: ExchangeHandler): ExchangeHandler {
+  return (exchange) => {
+    exchange.head.headers.delete(serviceHeader);
+    next(exchange);
+  };
+}

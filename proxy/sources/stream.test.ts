@@ -89,7 +89,7 @@ describe('a proxy without its operator', () => {
     });
     await source.start(new FakeSink());
     while (source.status().lastError === '') await turn();
-    expect(source.status().lastError).toBe('CA or token cannot be read: no file');
+    expect(source.status().lastError).toMatch(/^CA or token cannot be read: no file; .* --token-file$/);
     await source[Symbol.asyncDispose]();
   });
 });

@@ -104,7 +104,11 @@ export class StreamSource implements UnitSource {
       if (signal.aborted) return;
       failures = ended.useful ? 0 : failures + 1;
       if (ended.reason !== this.toldError || ended.useful) {
-        log.warn({ operator: address, reason: ended.reason }, 'lost the connection to the operator; still serving');
+        const message =
+          this.operator === ''
+            ? 'cannot connect to the operator; retrying'
+            : 'lost the connection to the operator; still serving';
+        log.warn({ operator: address, reason: ended.reason }, message);
       }
       this.lastError = ended.reason;
       this.toldError = ended.reason;
@@ -127,7 +131,8 @@ export class StreamSource implements UnitSource {
       ca = await this.options.readCa();
       token = firstToken(await this.options.readToken());
     } catch (error) {
-      return { reason: `CA or token cannot be read: ${messageOf(error)}`, useful: false };
+      const remedy = 'start the operator, which writes them, or correct --ca-file and --token-file';
+      return { reason: `CA or token cannot be read: ${messageOf(error)}; ${remedy}`, useful: false };
     }
     const link = new Link(this.options, { address, ca, token }, this.stopped.signal);
     link.onAcknowledged = () => this.step(true);

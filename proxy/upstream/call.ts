@@ -12,6 +12,7 @@ import { isGrpc, writeTimeout } from '#proxy/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { repeatable } from '#proxy/exchange/repeatable-body.ts';
+import { takeUndelivered } from '#proxy/exchange/undelivered.ts';
 import { asksUpgrade, type ExchangeObserver } from '#proxy/http/client-exchange.ts';
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from './awaited.ts';
 import { type Clock, type Deadline, type DeadlineQueue, longestTimerMs } from './deadlines.ts';
@@ -90,6 +91,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private taken = false;
   private sends = 0;
   private headSeen = false;
+  /** Responses that were discarded, and whose exchanges have not called done() yet. */
+  private discarded = 0;
   private over = false;
   /** The response's progress at the last check, and the number of checks without progress. */
   private seen = 0;
@@ -112,6 +115,10 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     owner.awaited?.add(this);
     this.addLoad(1);
     this.address = target.pools.length === 1 ? 0 : target.next(0, owner.now());
+    this.takeConnection();
+  }
+
+  private takeConnection(): void {
     const pool = this.poolAt(this.address);
     const connection = pool?.take(asksUpgrade(this.request)) ?? null;
     if (connection === null) {
@@ -209,6 +216,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   head(head: ResponseHead, body: Body | null): void {
+    // An error of gRPC has the status 200 and no body.
+    if ((head.status === 503 || body === null) && this.redelivers(head)) return;
     this.headSeen = true;
     if (this.owner.timesBody && body !== null && head.status !== 101) this.timeBody();
     this.owner.deadlines?.remove(this);
@@ -222,6 +231,20 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.owner.selector?.responded(this, this.request, head);
     if (head.status === 101 && this.owner.limitsStreams) head.hasIdleTimeout = true;
     this.callbacks.head(head, body);
+  }
+
+  /** Returns true if the endpoint is a sidecar whose application is down, and another endpoint now gets the request. */
+  private redelivers({ headers }: ResponseHead): boolean {
+    const { exchange, request } = this;
+    if (!takeUndelivered(headers, this.endpoint) || !this.bodyIsThere) return false;
+    if ((this.refused?.size ?? 0) + 1 >= maxConnects || !this.turnAway()) return false;
+    this.blame(undelivered);
+    this.discarded++;
+    this.exchange = null;
+    exchange?.cancel(request.body === null ? null : undelivered);
+    this.withdrawal?.end();
+    this.takeConnection();
+    return true;
   }
 
   failed(error: ProxyError): void {
@@ -243,6 +266,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   done(): void {
+    if (this.discarded > 0) return void this.discarded--;
     if (this.over) return;
     this.over = true;
     this.owner.stalls?.remove(this);
@@ -456,5 +480,8 @@ export function mayBeClientsFault(call: UpstreamCall | null, error: ProxyError):
   return call?.uploadedAt === Number.POSITIVE_INFINITY && error.retry !== 'unsent';
 }
 
+const undelivered = new ProxyError('ConnectFailed', 'the sidecar cannot connect to its application', {
+  retry: 'unsent',
+});
 const safe: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 export const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);

@@ -1,11 +1,12 @@
 // Who may call whom in the mesh, and what callers do when a service fails.
 
 import { once } from 'node:events';
-import type { RequestListener } from 'node:http';
+import { request, type IncomingMessage, type RequestListener } from 'node:http';
 import { connect, createServer } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
 import { judgesFigures } from '#test/support/judged.ts';
 import { type Mesh, type MeshAnswer, type MeshInstance, startMesh } from '#test/support/mesh.ts';
 
@@ -20,7 +21,7 @@ spec:
     tenant: t1
     resilience:
       rateLimiter:
-        policies: [{name: ten, limitForPeriod: 10, limitRefreshPeriod: 1h, timeoutDuration: 0s}]
+        policies: [{name: ten, limitForPeriod: 10, limitRefreshPeriod: ${judgesFigures ? '1s' : '1h'}, timeoutDuration: 0s}]
         urls: [{methods: [GET], url: {exact: /limited}, policyRef: ten}]
     loadBalance: {policy: roundRobin}
     mock:
@@ -34,6 +35,9 @@ spec:
   - {name: audit, tenant: global, loadBalance: {policy: ${auditPolicy}}}
   - {name: down, tenant: t1}
   - {name: grpc, tenant: t1, protocol: http2}
+  - {name: chat, tenant: t1}
+  - {name: dying, tenant: t1}
+  - {name: copying, tenant: t1}
   - {name: sticky, tenant: t1, loadBalance: {stickySession: {mode: DurationBased}}}
   - name: slow
     tenant: t1
@@ -83,6 +87,42 @@ async function repeat(times: number, call: () => Promise<MeshAnswer>): Promise<R
 
 const statusOf = async (answer: Promise<MeshAnswer>): Promise<number> => (await answer).status;
 
+/** An instance whose application speaks HTTP/2, and ends each call with the gRPC status 5. */
+async function startGrpc() {
+  const application = createServer((_, response) => {
+    response.addTrailers({ 'grpc-status': '5' });
+    response.end('a');
+  });
+  await once(application.listen(0, '127.0.0.1'), 'listening');
+  const flags = [`--port=${(application.address() as AddressInfo).port}`, '--heartbeat=10m'];
+  const instance = await mesh.instance('grpc', { namespace: 'shop', flags });
+  onTestFinished(async () => {
+    await instance.stop();
+    application.close();
+  });
+  return application;
+}
+
+/** Resolves with the trailers, or with the head if the response has nothing else. */
+function callGrpc(authority: string, tunnel?: Socket): Promise<unknown> {
+  const url = `http://127.0.0.1:${orders.sidecar.portOf('outgoing')}`;
+  const client = connect(url, tunnel === undefined ? {} : { createConnection: () => tunnel });
+  const head = { ':method': 'POST', ':authority': authority, ':path': '/a.B/C', 'content-type': 'application/grpc' };
+  const call = client.request({ ...head, te: 'trailers' });
+  return new Promise((resolve, reject) => {
+    call.on('response', (headers) => 'grpc-status' in headers && resolve(headers));
+    call.on('trailers', resolve).on('error', reject).end('x').resume();
+  }).finally(() => client.destroy());
+}
+
+async function connectTo(authority: string): Promise<[IncomingMessage, Socket]> {
+  const port = orders.sidecar.portOf('outgoing');
+  const sent = request({ host: '127.0.0.1', port, method: 'CONNECT', path: authority, agent: false }).end();
+  const answer = (await once(sent, 'connect')) as [IncomingMessage, Socket];
+  onTestFinished(() => void answer[1].destroy());
+  return answer;
+}
+
 describe('calls in the mesh', () => {
   it('spreads calls by X-Mesh-Rpc-Service evenly over the instances (M6)', async () => {
     const second = await start('stock', 'stock-b');
@@ -104,9 +144,17 @@ describe('calls in the mesh', () => {
     expect(await orders.call(host)).toMatchObject({ status: 200, instance: 'stock-a' });
   });
 
+  it('does not send a call for one Pod of a StatefulSet to any instance', async () => {
+    expect(await orders.call('stock-0.stock.shop.svc.cluster.local')).toMatchObject({
+      status: 404,
+      body: expect.stringContaining('names a single Pod'),
+    });
+  });
+
   it('answers the same for a service of another tenant as for none, and admits all to `global` (M8)', async () => {
     const answers = await Promise.all(['secrets', 'nosuch', 'audit'].map((host) => orders.call(host)));
     expect(answers.map(({ status }) => status)).toEqual([404, 404, 200]);
+    expect(answers[0]?.body.replace('secrets', 'nosuch')).toBe(answers[1]?.body);
   });
 
   it('limits a caller of another tenant to the allowed methods and paths (M9)', async () => {
@@ -135,19 +183,29 @@ describe('calls in the mesh', () => {
   });
 
   it('carries HTTP/2 with its trailers to a service with `protocol: http2`', async () => {
-    const application = createServer((_, response) => {
-      response.addTrailers({ 'grpc-status': '5' });
-      response.end('a');
-    });
-    await once(application.listen(0, '127.0.0.1'), 'listening');
-    using closing = new DisposableStack();
-    closing.defer(() => application.close());
-    const flags = [`--port=${(application.address() as AddressInfo).port}`];
-    await using _grpc = await mesh.instance('grpc', { namespace: 'shop', flags });
-    const client = connect(`http://127.0.0.1:${orders.sidecar.portOf('outgoing')}`);
-    closing.defer(() => client.destroy());
-    const call = client.request({ ':authority': 'grpc', ':path': '/a.B/C', te: 'trailers' }).resume();
-    expect((await once(call, 'trailers'))[0]).toMatchObject({ 'grpc-status': '5' });
+    await startGrpc();
+    expect(await callGrpc('grpc')).toMatchObject({ 'grpc-status': '5' });
+    const [, tunnel] = await connectTo('grpc:50051');
+    expect(await callGrpc('grpc:50051', tunnel)).toMatchObject({ 'grpc-status': '5' });
+  });
+
+  it('carries a WebSocket whose client uses the sidecar as its HTTP proxy', async () => {
+    const chat = await start('chat');
+    const server = new WebSocketServer({ server: chat.application });
+    server.on('connection', (socket) => socket.on('message', (data) => socket.send(data)));
+    const [, tunnel] = await connectTo('chat:80');
+    const client = new WebSocket('ws://chat/', { createConnection: () => tunnel });
+    await once(client, 'open');
+    client.send('hello');
+    expect(String((await once(client, 'message'))[0])).toBe('hello');
+    client.close();
+    await once(client, 'close');
+  });
+
+  it('opens no tunnel to anything but a service that the caller knows', async () => {
+    const targets = ['secrets:80', `127.0.0.1:${stock.applicationPort}`];
+    const answers = await Promise.all(targets.map(connectTo));
+    expect(answers.map(([{ statusCode }]) => statusCode)).toEqual([501, 501]);
   });
 
   it('keeps a session on its instance, whichever sidecar calls', async () => {
@@ -164,6 +222,60 @@ describe('calls in the mesh', () => {
   });
 });
 
+describe('a call that cannot be delivered', () => {
+  /** The operator does not learn that the application has stopped. */
+  const startUnprobed = (service: string, name: string, handler?: RequestListener): Promise<MeshInstance> =>
+    mesh.instance(service, { namespace: 'shop', name, flags: ['--heartbeat=10m'], ...(handler && { handler }) });
+
+  it.each([
+    ['nosuch', 'NoRoute', 'shop/orders cannot call nosuch'],
+    ['orders', 'NoRoute', 'can only call itself if'],
+    ['127.0.0.1:13002', 'NoRoute', 'Name the service in the header Host'],
+    ['down', 'NoEndpoint', 'Service shop/down has no ready instance'],
+  ])('says why, for the host %s', async (host, code, text) => {
+    const { headers, body } = await orders.call(host);
+    expect([headers['x-mesh-error'], body]).toEqual([code, expect.stringContaining(text)]);
+  });
+
+  it('says why in the status of a gRPC call', async () => {
+    const message = expect.stringContaining('has no ready instance');
+    expect(await callGrpc('down')).toMatchObject({ 'grpc-status': '14', 'grpc-message': message });
+  });
+
+  it('goes to another instance if the application is down, and says so if all are (M10)', async () => {
+    const handler: RequestListener = (incoming, response) => void incoming.pipe(response);
+    const [first, second] = await Promise.all([startUnprobed('dying', 'a'), startUnprobed('dying', 'b', handler)]);
+    first.application.close();
+    for (const body of ['1', '2', '', '']) {
+      const answer = await orders.call('dying', '/', body === '' ? {} : { method: 'POST', body });
+      expect(answer).toMatchObject({ status: 200, instance: 'b', body });
+    }
+    expect(second.seen).toHaveLength(4);
+    expect(await first.metrics()).toContain('response_code="503"');
+    second.application.close().closeAllConnections();
+    const { status, headers, body } = await orders.call('dying');
+    expect([status, headers['x-mesh-undelivered']]).toEqual([503, undefined]);
+    expect(body).toContain('The application of shop/dying does not accept connections at 127.0.0.1:');
+  });
+
+  it('goes to another instance with gRPC, too', async () => {
+    const [first] = await Promise.all([startGrpc(), startGrpc()]);
+    first.close();
+    for (let n = 0; n < 4; n++) expect(await callGrpc('grpc')).toMatchObject({ 'grpc-status': '5' });
+  });
+
+  it('is not sent again because an application claims that it was not delivered', async () => {
+    let mark = '';
+    const handler: RequestListener = (_, response) => response.writeHead(503, { 'x-mesh-undelivered': mark }).end();
+    const both = await Promise.all(['a', 'b'].map((name) => startUnprobed('copying', name, handler)));
+    for (const { sidecar } of both) {
+      mark = `127.0.0.1:${sidecar.portOf('incoming')}`;
+      expect(Object.values(await repeat(2, () => orders.call('copying', '/', { method: 'POST' })))).toEqual([1, 1]);
+    }
+    expect(both.flatMap(({ seen }) => seen)).toHaveLength(4);
+  });
+});
+
 describe('resilience in the mesh', () => {
   it('limits the rate of one path at the receiver (M21)', async () => {
     const answers = await Promise.all(Array.from({ length: 50 }, () => orders.call('stock', '/limited')));
@@ -172,6 +284,9 @@ describe('resilience in the mesh', () => {
       Array.from({ length: 40 }, () => '429 too-many-requests'),
     );
     expect(await statusOf(orders.call('stock', '/other'))).toBe(200);
+    if (!judgesFigures) return;
+    await sleep(1000);
+    expect(await statusOf(orders.call('stock', '/limited'))).toBe(200);
   });
 
   it('stops waiting after the time limit', async () => {

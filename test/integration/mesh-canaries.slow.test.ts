@@ -1,5 +1,8 @@
 // Colours and weighted splits in the mesh.
 
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Mesh, type MeshInstance, startMesh } from '#test/support/mesh.ts';
 
@@ -113,12 +116,13 @@ describe('an HTTPRoute whose parent is a service of the mesh', () => {
 
   it('splits requests by weight, and is accepted (M20)', async () => {
     const url = `http://127.0.0.1:${orders.sidecar.portOf('outgoing')}/api`;
-    const send = async (): Promise<string> => (await fetch(url, { headers: { 'X-Mesh-Rpc-Service': 'rates' } })).text();
-    for (let round = 0; round < 250; round++) await Promise.all([send(), send(), send(), send()]);
+    const send = async (): Promise<string> =>
+      text((await once(get(url, { headers: { host: 'rates' } }), 'response'))[0] as IncomingMessage);
+    for (let round = 0; round < 625; round++) await Promise.all([send(), send(), send(), send()]);
     const [first = 0, second = 0, third] = versions.map(({ seen }) => seen.length);
-    expect([first + second, third]).toEqual([1000, 0]);
-    // Five standard deviations, so that chance never fails the test.
-    expect(Math.abs(second - 100)).toBeLessThan(48);
+    expect([first + second, third]).toEqual([2500, 0]);
+    // With so many requests, 3 points are five standard deviations, so chance never fails the test.
+    expect(Math.abs(second / 25 - 10)).toBeLessThanOrEqual(3);
     const status = mesh.operator.control.statuses.all.get('HTTPRoute/default/split')?.gatewayApi;
     const holds = ['Accepted', 'ResolvedRefs', 'Programmed'].map((type) => ({
       type,

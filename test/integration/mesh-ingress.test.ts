@@ -94,9 +94,20 @@ it.each([
   await expect.poll(counted).toBe(before + 5);
 });
 
+it('does not let a client of the gateway choose whom the application calls', async () => {
+  expect((await call(serverPort, { 'x-mesh-rpc-service': 'payments' })).instance).toBe('stock');
+  expect(original.seen.at(-1)?.headers).not.toHaveProperty('x-mesh-rpc-service');
+});
+
 it('never gives requests of a shadow copy to the original (M25)', async () => {
   await shadow.stop();
   const seen = original.seen.length;
   expect((await call(serverPort, { 'x-mesh-shadow': 's1' })).status).toBe(503);
   expect(original.seen).toHaveLength(seen);
+});
+
+it('tells a client of the gateway nothing about an application that is down', async () => {
+  original.application.close().closeAllConnections();
+  const { status, headers, body } = await call(serverPort);
+  expect([status, body, Object.keys(headers).filter((name) => name.startsWith('x-mesh'))]).toEqual([503, '', []]);
 });

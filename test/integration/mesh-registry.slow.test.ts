@@ -6,9 +6,11 @@ import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/primitives/nacos-payload.ts';
 import { readSidecarSettings } from '#proxy/sidecar/settings.ts';
+import { judgesFigures } from '../support/judged.ts';
 import { callPort, startMesh, type CallOptions, type Mesh, type MeshInstance } from '../support/mesh.ts';
 
 const manifests = (stockTenant = 't1'): string => `
@@ -160,14 +162,21 @@ describe('Consul', () => {
     expect(JSON.parse(first.body)).toMatchObject([
       { Service: { Address: '127.0.0.1' }, Checks: [{ Status: 'passing' }] },
     ]);
+    const waitMs = judgesFigures ? 5000 : 100;
     const begun = performance.now();
-    expect(indexOf(await ask(`${health}&index=${indexOf(first)}&wait=100ms`))).toBe(indexOf(first));
-    expect(performance.now() - begun).toBeGreaterThan(95);
+    expect(indexOf(await ask(`${health}&index=${indexOf(first)}&wait=${waitMs}ms`))).toBe(indexOf(first));
+    const tookMs = performance.now() - begun;
+    expect(tookMs).toBeGreaterThan(waitMs - 5);
+    expect(tookMs).toBeLessThan(judgesFigures ? (waitMs * 17) / 16 : Infinity);
   });
 
   it('ends a blocking query when the service becomes invisible (M14)', async () => {
     const index = indexOf(await ask(health));
-    const [blocked] = await Promise.all([ask(`${health}&index=${index}&wait=10m`), hideStock()]);
+    const blocking = ask(`${health}&index=${index}&wait=10m`);
+    expect(await Promise.race([blocking, sleep(50, 'blocked')])).toBe('blocked');
+    const begun = performance.now();
+    const [blocked] = await Promise.all([blocking, hideStock()]);
+    expect(performance.now() - begun).toBeLessThan(judgesFigures ? 1000 : Infinity);
     expect(blocked.body).toBe('[]');
     expect(indexOf(blocked)).toBeGreaterThan(index);
   });

@@ -3,10 +3,12 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { StoredIdentity } from '#proxy/identity/stored-identity.ts';
 import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
 import { until } from '#test/support/fleet.ts';
+import { judgesFigures } from '#test/support/judged.ts';
 import { startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
 const manifests = `
@@ -55,6 +57,55 @@ it('renews with a new key between 60 and 80 percent of the lifetime (M24)', asyn
   expect(first.expiresAt - first.renewAt).toSatisfy((left: number) => left >= 200 && left <= 400);
   await until('it has renewed', async () => (await identityOf(mesh, 'stock')).key !== first.key);
   expect((await identityOf(mesh, 'stock')).expiresAt - 1000).toBeGreaterThanOrEqual(first.renewAt);
+});
+
+it.runIf(judgesFigures)(
+  'renews certificates of two minutes in time and moves to a new root, at 100 requests a second (M24)',
+  { timeout: 300_000 },
+  async () => {
+    const lifetimeMs = 120_000;
+    await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', `${lifetimeMs}ms`]);
+    const [, orders] = await Promise.all([start(mesh, 'stock'), start(mesh, 'orders')]);
+    await sleep(1000);
+    const oldRoot = new X509Certificate((await identityOf(mesh, 'stock')).roots);
+    await writeFile(join(mesh.stateDir, 'mesh-ca.rotate'), '');
+    const calls: Promise<number>[] = [];
+    const send = async (): Promise<number> => (await orders.call('stock', '/', { method: 'POST', body: 'x' })).status;
+    using _load = setInterval(() => calls.push(send()), 10);
+    const follow = async (service: string): Promise<void> => {
+      let last = await identityOf(mesh, service);
+      while (new X509Certificate(last.certificate).verify(oldRoot.publicKey)) {
+        await sleep(500);
+        const next = await identityOf(mesh, service);
+        if (next.key === last.key) continue;
+        expect((next.expiresAt - last.expiresAt) / lifetimeMs).toSatisfy((age: number) => age >= 0.6 && age <= 0.8);
+        last = next;
+      }
+    };
+    await Promise.all([follow('stock'), follow('orders')]);
+    await sleep(2000);
+    expect(new Set(await Promise.all(calls)), mesh.lines.join('\n')).toEqual(new Set([200]));
+  },
+);
+
+it('is not ready and says why while its certificate has expired, and recovers with the operator', async () => {
+  await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', '1s']);
+  const [, orders] = await Promise.all([start(mesh, 'stock'), start(mesh, 'orders')]);
+  await mesh.stopOperator();
+  await expect.poll(() => orders.sidecar.notReady()).toContain('has expired, and no operator has renewed it');
+  await expect.poll(async () => (await orders.call('stock')).body).toContain('the certificate of the mesh has expired');
+  await expect.poll(() => mesh.lines.join('\n')).toContain('orders: the mesh certificate has expired');
+  await mesh.startOperator();
+  await until('calls succeed', async () => (await orders.call('stock')).status === 200);
+});
+
+it('replaces its stored certificate after a restart', async () => {
+  await using mesh = await startMesh(manifests);
+  await (await start(mesh, 'stock'))[Symbol.asyncDispose]();
+  await mesh.apply(manifests.replace('name: stock', 'name: stock, serviceAccounts: [depot]'));
+  await start(mesh, 'stock');
+  const nameOf = async () => new X509Certificate((await identityOf(mesh, 'stock')).certificate).subjectAltName;
+  await expect.poll(nameOf).toMatch(/sa\/depot$/);
 });
 
 it('loses no request while certificates are renewed and the root is rotated (M24)', async () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '#test/support/fleet.ts';
+import { judgesFigures } from '#test/support/judged.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
 function manifest(...services: string[]): string {
@@ -77,14 +78,18 @@ describe('a sidecar', { timeout: 60_000 }, () => {
   it('loses no request when an instance shuts down under load (M10)', async () => {
     const handler = (_: unknown, response: { end(): void }): void => void setTimeout(() => response.end(), 20);
     const [leaving, staying] = await Promise.all([
-      mesh.instance('leaving', { name: 'a', handler, flags: ['--grace=1s'] }),
+      mesh.instance('leaving', { name: 'a', handler, flags: [`--grace=${judgesFigures ? 3 : 1}s`] }),
       mesh.instance('leaving', { name: 'b', handler }),
     ]);
     await mesh.settled();
     const calls: Promise<number>[] = [];
     const load = setInterval(() => calls.push(orders.call('leaving').then(({ status }) => status)), 20);
     await until('both have requests', () => leaving.seen.length > 2 && staying.seen.length > 2);
+    const begun = performance.now();
+    let lastMs = 0;
+    leaving.application.on('request', () => (lastMs = performance.now() - begun));
     await leaving.stop();
+    expect(lastMs).toBeLessThan(judgesFigures ? 1000 : Infinity);
     const [left, stayed] = [leaving.seen.length, staying.seen.length];
     await until('the load has gone on', () => staying.seen.length > stayed + 5);
     clearInterval(load);
@@ -96,15 +101,22 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     let health = 200;
     await using _probed = await mesh.instance('probed', {
       handler: ({ url }, response) => response.writeHead(url === '/health' ? health : 200).end(),
-      flags: ['--alive-probe=/health', '--heartbeat=50ms'],
+      flags: ['--alive-probe=/health', `--heartbeat=${judgesFigures ? '5s' : '50ms'}`],
     });
     const answers = (status: number) => async () => (await orders.call('probed')).status === status;
     await until('it is up', answers(200));
+    // The application fails between two probes.
+    if (judgesFigures) await sleep(2000);
     health = 500;
+    const failedAt = performance.now();
     await until('it is out of service', answers(503));
+    const outAt = performance.now();
     expect(mesh.lines.join('\n')).toContain('/health answers 500');
     health = 200;
     await until('it is up again', answers(200));
+    if (!judgesFigures) return;
+    expect(outAt - failedAt).toSatisfy((ms: number) => ms > 10_000 && ms <= 15_000);
+    expect(performance.now() - outAt).toBeLessThan(5000);
   });
 
   it('says why it is not ready, and becomes ready when its service is added', async () => {

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { createServer, request, type IncomingHttpHeaders, type RequestListener } from 'node:http';
+import { createServer, request, type IncomingHttpHeaders, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -51,6 +51,7 @@ export interface InstanceOptions {
 
 export interface MeshInstance extends AsyncDisposable {
   readonly sidecar: Sidecar;
+  readonly application: Server;
   readonly applicationPort: number;
   /** What the application has received. */
   readonly seen: SeenRequest[];
@@ -170,6 +171,7 @@ export class Mesh implements AsyncDisposable {
     const parts = run.move();
     const instance: MeshInstance = {
       sidecar,
+      application,
       applicationPort,
       seen,
       call: (host, path = '/', given = {}) =>

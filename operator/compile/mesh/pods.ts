@@ -30,7 +30,7 @@ export const missingSidecarCell: CellKind<string | null> = {
     if (pod === undefined) return null;
     const hasAsked = find(read, 'Pod', namespace, pod)?.object?.labels[meshServiceLabel] === service;
     const remedy = hasAsked
-      ? 'it has hostNetwork, or the webhook did not see it; replace it while an operator is running'
+      ? 'unless it has hostNetwork or another `mesh-class`, the webhook did not see it; replace it while an operator is running'
       : `add the label \`${meshServiceLabel}: ${service}\` to its template`;
     return `Pod ${namespace}/${pod} has no sidecar of ${service}, so it gets no calls of the mesh; ${remedy}`;
   },

@@ -54,13 +54,12 @@ export const meshRuleCell: CellKind<MeshRule> = {
   },
 };
 
-/** The first is the name under which sidecars list the service in their registry. */
+/**
+ * The first is the name under which sidecars list the service in their registry. Names of single Pods, such as
+ * `stock-0.stock.shop.svc`, must not match: their requests would go to any instance.
+ */
 function hostsOf(namespace: string, name: string, isLocal: boolean): HostMatch[] {
   const long = `${name}.${namespace}.svc`;
-  const exact = [...(isLocal ? [name] : []), `${name}.${namespace}`, long];
-  return [
-    ...exact.map((value): HostMatch => ({ kind: 'exact', value })),
-    { kind: 'prefix', value: `${long}.` },
-    { kind: 'suffix', value: `.${long}.cluster.local` },
-  ];
+  const exact = [...(isLocal ? [name] : []), `${name}.${namespace}`, long, `_tcp.${long}.cluster.local`];
+  return [...exact.map((value): HostMatch => ({ kind: 'exact', value })), { kind: 'prefix', value: `${long}.` }];
 }
