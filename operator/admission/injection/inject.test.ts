@@ -1,4 +1,4 @@
-// What a Pod can ask for, and what is refused. test/apiserver/injection.slow.test.ts has an API server apply the patches.
+// What a Pod can ask for, and what is refused. test/apiserver/injection.test.ts has an API server apply the patches.
 
 import { describe, expect, it } from 'vitest';
 import { meshServiceLabel } from '#operator/resources/pod.ts';
@@ -100,11 +100,19 @@ it('keeps a sidecar that another webhook has changed, and replaces one with a fo
   expect(changes(restored)).toEqual(['replace /spec/initContainers/1']);
 });
 
-it('sets the HTTP proxy of those containers that have none', () => {
-  const containers = [{ name: 'own', env: [{ name: 'HTTP_PROXY', value: 'http://corporate' }] }, { name: 'app' }];
+it('sets the HTTP proxy and its exceptions in those containers that have none', () => {
+  const containers = [
+    { name: 'own', env: [{ name: 'HTTP_PROXY', value: 'http://corporate' }] },
+    { name: 'app' },
+    { name: 'with-list', env: [{ name: 'NO_PROXY', value: 'legacy' }] },
+    { name: 'from-map', envFrom: [{ configMapRef: { name: 'settings' } }] },
+  ];
   const { patch = [] } = review({ annotations: { 'http-proxy': 'true', port: '80' }, spec: { containers } });
   const value = ['http_proxy', 'HTTP_PROXY'].map((name) => ({ name, value: 'http://127.0.0.1:13002' }));
+  const direct = ['no_proxy', 'NO_PROXY'].map((name) => ({ name, value: expect.stringMatching(/^localhost,127/) }));
   expect(patch.filter(({ path }) => path.startsWith('/spec/containers'))).toEqual([
-    { op: 'add', path: '/spec/containers/1/env', value },
+    { op: 'add', path: '/spec/containers/1/env', value: [...value, ...direct] },
+    ...value.map((variable) => ({ op: 'add', path: '/spec/containers/2/env/-', value: variable })),
+    { op: 'add', path: '/spec/containers/3/env', value },
   ]);
 });

@@ -69,15 +69,22 @@ function placed({ spec }: Pod, container: { readonly args: readonly string[] }, 
   return [{ op: 'replace', path: `${path}/${index}`, value: container }];
 }
 
-/** Programs differ in which spelling they read. A container that sets one of them keeps its own proxy. */
+/** Probes that run curl call the Pod itself, and the SDKs of clouds get their credentials from the other hosts. */
+const directHosts = 'localhost,127.0.0.1,::1,169.254.169.254,169.254.170.23,metadata.google.internal';
+
+/** Programs differ in which spelling they read. A container that sets one of them keeps its own value. */
 function proxyVariables({ spec }: Pod): PatchOperation[] {
-  const value = `http://127.0.0.1:${sidecarPorts.outgoing}`;
-  const variables = ['http_proxy', 'HTTP_PROXY'].map((name) => ({ name, value }));
-  return (spec.containers ?? []).flatMap(({ env }, index) =>
-    env?.some(({ name }) => name.toLowerCase() === 'http_proxy') === true
-      ? []
-      : appended(`/spec/containers/${index}/env`, env, variables),
-  );
+  const spelt = (name: string, value: string) => [name, name.toUpperCase()].map((each) => ({ name: each, value }));
+  return (spec.containers ?? []).flatMap(({ env, envFrom }, index) => {
+    const sets = (variable: string): boolean => env?.some(({ name }) => name.toLowerCase() === variable) === true;
+    if (sets('http_proxy')) return [];
+    // `env` would override a list that comes from a ConfigMap.
+    const mayHaveList = sets('no_proxy') || (envFrom ?? []).length > 0;
+    return appended(`/spec/containers/${index}/env`, env, [
+      ...spelt('http_proxy', `http://127.0.0.1:${sidecarPorts.outgoing}`),
+      ...(mayHaveList ? [] : spelt('no_proxy', directHosts)),
+    ]);
+  });
 }
 
 interface Named {

@@ -13,6 +13,7 @@ const named = z.object({ name: z.string().default('') });
 const containerSchema = named.extend({
   args: z.array(z.string()).nullish(),
   env: z.array(named.extend({ value: z.string().optional() })).nullish(),
+  envFrom: z.array(z.unknown()).nullish(),
   ports: z.array(named.extend({ containerPort: z.int().default(0), protocol: z.string().default('TCP') })).nullish(),
 });
 
