@@ -1,5 +1,6 @@
 // The rows of sidecars on the page of limits.
 
+import { signingBounds } from '#operator/publish/mesh-identity/signing-door.ts';
 import { sidecarShares } from '#operator/publish/sidecar-sessions.ts';
 import { meshBounds } from '#operator/resources/service-mesh.ts';
 import { instanceBounds } from '#operator/sidecars/instances.ts';
@@ -25,6 +26,18 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       [meshBounds.services, meshBounds.canaries, meshBounds.calls, meshBounds.allow].map(count).join('; '),
       'none',
       '`InvalidField`: none of its services is served; a namespace may have several ServiceMeshes',
+    ],
+    [
+      'requests for mesh certificates that an operator has open: all; those of one Pod',
+      [signingBounds.requests, signingBounds.perPod].map(count).join('; '),
+      'none',
+      '503, and the sidecar tries again (`easegress_operator_mesh_certificates_total{outcome="busy"}`)',
+    ],
+    [
+      'a request for a mesh certificate: size; time until it is signed',
+      `${signingBounds.bytes / 1024} KiB; ${signingBounds.timeoutMs / 1000} s`,
+      'none',
+      'it is refused, and the sidecar tries again',
     ],
     ['callers or called pools with their own metrics in a sidecar', count(mostPeers), 'none', 'they count as `other`'],
     [

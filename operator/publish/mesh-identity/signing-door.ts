@@ -22,18 +22,16 @@ export interface SigningOptions {
 }
 
 export interface SigningDoor extends StreamDoor {
-  readonly counts: Readonly<Record<SigningResponse['type'], number>>;
+  readonly counts: Readonly<Record<SigningResponse['type'] | 'busy', number>>;
 }
 
-const timeoutMs = 4_000;
-const mostStreams = 1024;
-/** Of one Pod, so that a tenant cannot take all. */
-const mostPerPod = 4;
+/** `perPod` keeps a tenant from taking all of the `requests` that may be open at a time. */
+export const signingBounds = { requests: 1024, perPod: 4, bytes: 4096, timeoutMs: 4_000 };
 /** Certificates are backdated by a twentieth of their life, and at most by this, for nodes whose clock is behind. */
 const longestBackdateMs = 3_600_000;
 
 export function signingDoor(options: SigningOptions): SigningDoor {
-  const counts = { signed: 0, refused: 0 };
+  const counts = { signed: 0, refused: 0, busy: 0 };
   /** The Pod of each open stream. */
   const open = new Map<object, string | undefined>();
   return {
@@ -41,10 +39,13 @@ export function signingDoor(options: SigningOptions): SigningDoor {
     verifier: options.verifier,
     paced: true,
     open({ meshId, pod }, outlet) {
-      if (open.size >= mostStreams) return null;
-      if (pod !== undefined && [...open.values()].filter((uid) => uid === pod.uid).length >= mostPerPod) return null;
+      const own = pod === undefined ? 0 : [...open.values()].filter((uid) => uid === pod.uid).length;
+      if (open.size >= signingBounds.requests || own >= signingBounds.perPod) {
+        counts.busy++;
+        return null;
+      }
       open.set(outlet, pod?.uid);
-      const decoder = new MessageDecoder(signingRequest, 4096);
+      const decoder = new MessageDecoder(signingRequest, signingBounds.bytes);
       let asked = false;
       const closed = (): boolean => {
         clearTimeout(late);
@@ -58,7 +59,7 @@ export function signingDoor(options: SigningOptions): SigningDoor {
       };
       const late = setTimeout(
         () => respond(refused(asked ? unavailable : 'the request has not arrived in time')),
-        timeoutMs,
+        signingBounds.timeoutMs,
       );
       return {
         get over() {
