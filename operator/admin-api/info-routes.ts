@@ -7,7 +7,7 @@ import { writeYaml } from '#operator/sources/yaml.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { build } from '#proxy/process/build.ts';
-import { kindNamed } from './objects.ts';
+import { aliasesOf, kindNamed } from './objects.ts';
 import { ApiError, route, type Call, type Route } from './route.ts';
 
 export interface InfoKit {
@@ -18,7 +18,12 @@ export interface InfoKit {
 const ownKinds = resourceKinds.filter(({ group }) => group === ownGroup);
 const filters = '/metadata/objects/pipeline/filters';
 /** egctl finds the status of an object by its category. */
-const categories: Readonly<Record<string, string>> = { HTTPServer: 'TrafficGate', Pipeline: 'Pipeline' };
+const categories: Readonly<Record<string, string>> = {
+  HTTPServer: 'TrafficGate',
+  MQTTProxy: 'TrafficGate',
+  FunctionSpec: 'TrafficGate',
+  Pipeline: 'Pipeline',
+};
 /** The smallest valid fields, where a kind has required ones. */
 const templates: Readonly<Record<string, object>> = {
   HTTPServer: { port: 8080, rules: [] },
@@ -32,11 +37,11 @@ export function infoRoutes({ proxies, metrics }: InfoKit): Route[] {
     route('GET', '/metrics', async () => ({ text: await metrics(), type: 'text/plain; version=0.0.4; charset=utf-8' })),
     route('GET', '/object-kinds', () => ({ value: ownKinds.map(({ kind }) => kind).toSorted() })),
     route('GET', '/object-api-resources', () => ({
-      value: ownKinds.map(({ kind, singular, plural, shortNames }) => ({
-        Category: categories[kind] ?? 'BusinessController',
-        Kind: kind,
-        Name: singular,
-        Aliases: [plural, ...shortNames],
+      value: ownKinds.map((one) => ({
+        Category: categories[one.kind] ?? 'BusinessController',
+        Kind: one.kind,
+        Name: one.singular,
+        Aliases: aliasesOf(one),
       })),
     })),
     route('GET', '/objects-yaml/{kind}/{name}', ({ params: { kind: typed = '', name } }) => {
@@ -62,7 +67,11 @@ export function infoRoutes({ proxies, metrics }: InfoKit): Route[] {
 
 function memberOf({ proxy, build: version }: SessionRow): unknown {
   const lastHeartbeatTime = new Date().toISOString().replace(/\.\d+/, '');
-  return { options: { Name: proxy, ClusterRole: 'secondary', Labels: { version } }, lastHeartbeatTime };
+  // The proxy of `easegress run` is in this process, and states no version.
+  return {
+    options: { Name: proxy, ClusterRole: 'secondary', Labels: { version: version || build } },
+    lastHeartbeatTime,
+  };
 }
 
 function filterIn({ params: { kind = '' } }: Call): FilterSchema {

@@ -120,12 +120,22 @@ function asUpdateOf(known: RawObject, sent: Sent): Sent {
   return sentIn({ body: writeYaml(storedForm({ ...withStoredSecrets(sent.object, known), ...kept })), query: {} });
 }
 
+/** Easegress's short names, which are too short for CRDs that share a cluster with others. */
+const egctlAliases: Readonly<Record<string, readonly string[]>> = {
+  HTTPServer: ['hs'],
+  Pipeline: ['pl'],
+  MQTTProxy: ['mqtt', 'mp'],
+  ServiceRegistry: ['sr'],
+};
+
+export function aliasesOf({ kind, plural, shortNames }: (typeof resourceKinds)[number]): string[] {
+  return [plural, ...(egctlAliases[kind] ?? []), ...shortNames];
+}
+
 /** The kind that a name, plural or short name stands for, in any letter case. */
 export function kindNamed(typed: string): string {
   const word = typed.toLowerCase();
-  const found = resourceKinds.find(({ kind, singular, plural, shortNames }) =>
-    [kind.toLowerCase(), singular, plural, ...shortNames].includes(word),
-  );
+  const found = resourceKinds.find((one) => [one.kind.toLowerCase(), one.singular, ...aliasesOf(one)].includes(word));
   if (found !== undefined) return found.kind;
   const kinds = resourceKinds.map(({ kind }) => kind);
   const near = nearest(typed, kinds);

@@ -146,6 +146,19 @@ describe('the admin API', () => {
     ]);
   });
 
+  it("has Easegress's short names of kinds, which egctl reads from the server", async () => {
+    const resources: { Kind: string; Aliases: string[]; Category: string }[] = (
+      await api('GET /object-api-resources')
+    ).json();
+    const found = ['hs', 'pl', 'mp'].map((alias) => resources.find(({ Aliases }) => Aliases.includes(alias)));
+    expect(found).toMatchObject([
+      { Kind: 'HTTPServer' },
+      { Kind: 'Pipeline' },
+      { Kind: 'MQTTProxy', Category: 'TrafficGate' },
+    ]);
+    expect((await runCommand(getCommand, ['hs', ...server])).out).toMatch(/^web +HTTPServer/m);
+  });
+
   it('keeps custom data where filters read it, and passwords in a Secret', async () => {
     const kind = {
       name: 'credentials',

@@ -45,6 +45,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
           value.nodes.length === 0 && focus === '' ? (
             <>
               <Warnings overview={overview} />
+              <Troubles />
               <NoRoutes overview={overview} />
             </>
           ) : (
