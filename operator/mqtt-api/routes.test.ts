@@ -28,7 +28,7 @@ function subscribe(store: MemoryStore, clientId: string, filter = '#'): Message[
     { clientId, cleanStart: true, expirySeconds: 60, receiveMaximum: 100 },
     { writable: true, send: ({ message }) => got.push(message) > 0, sendRelease: () => {}, end: () => {} },
   );
-  if (session === 'quotaExceeded') throw new Error('the store is full');
+  if (typeof session === 'string') throw new Error(`the store refuses the session: ${session}`);
   session.subscribe({ filter, qos: 1, noLocal: false, retainAsPublished: false, retainHandling: 0 });
   session.resume();
   return got;

@@ -230,7 +230,7 @@ describe('traffic', () => {
     });
     expect((await client.get('/api/figures', { id: problem?.id ?? '' })).node.label).toBe('/down*');
 
-    using views = new Views({ control: world.control, portOffset: 0, now: Date.now }, 'cluster');
+    using views = new Views({ control: world.control, loadRouter, portOffset: 0, now: Date.now }, 'cluster');
     const seenWith = async (key: string, limits: Partial<Rights>): Promise<unknown> => {
       const rights = { ...allRights, allTraffic: false, ...limits, key };
       const call = { method: 'GET', path: '/api/problems', query: new URLSearchParams(), body: null } as const;
