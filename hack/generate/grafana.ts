@@ -33,6 +33,37 @@ export interface Dashboard {
 
 const datasource = { type: 'prometheus', uid: '${datasource}' };
 const gridWidth = 24;
+const plainLink = { icon: 'external link', tooltip: '', asDropdown: false, targetBlank: false };
+const reduceOptions = { calcs: ['lastNotNull'], fields: '', values: false };
+const legend = { showLegend: true, displayMode: 'list', placement: 'bottom', calcs: [] };
+/** By the type of a panel, with every field that Grafana's schema requires. */
+const panelOptions = {
+  stat: {
+    reduceOptions,
+    graphMode: 'none',
+    textMode: 'value',
+    colorMode: 'value',
+    justifyMode: 'auto',
+    orientation: 'auto',
+    wideLayout: true,
+    showPercentChange: false,
+    percentChangeColorMode: 'standard',
+  },
+  bargauge: {
+    reduceOptions,
+    legend: { ...legend, showLegend: false },
+    orientation: 'horizontal',
+    displayMode: 'basic',
+    valueMode: 'color',
+    namePlacement: 'auto',
+    showUnfilled: true,
+    sizing: 'auto',
+    minVizWidth: 8,
+    minVizHeight: 16,
+    maxVizHeight: 300,
+  },
+  timeseries: { legend, tooltip: { mode: 'multi', sort: 'desc' } },
+};
 
 export function dashboardJson({ uid, title, variables, sections, collapsed }: Dashboard): string {
   const panels: object[] = [];
@@ -60,7 +91,10 @@ export function dashboardJson({ uid, title, variables, sections, collapsed }: Da
     graphTooltip: 1,
     refresh: '30s',
     time: { from: 'now-1h', to: 'now' },
-    links: [{ type: 'dashboards', title: 'Easegress', tags: ['easegress'], includeVars: true, keepTime: true }],
+    annotations: { list: [] },
+    links: [
+      { ...plainLink, type: 'dashboards', title: 'Easegress', tags: ['easegress'], includeVars: true, keepTime: true },
+    ],
     templating: { list: [source, ...variables.map(variableModel)] },
     panels,
   };
@@ -91,12 +125,7 @@ function panelModel(panel: Panel): object {
   const look = isCurrent
     ? { color: { mode: 'thresholds' }, thresholds: thresholdsOf(panel) }
     : { color: { mode: 'palette-classic' }, custom: { fillOpacity: 10, showPoints: 'never' } };
-  const reduceOptions = { calcs: ['lastNotNull'], fields: '', values: false };
-  const options = {
-    stat: { reduceOptions, graphMode: 'none', textMode: 'value' },
-    bargauge: { reduceOptions, orientation: 'horizontal', displayMode: 'basic' },
-    timeseries: { legend: { displayMode: 'list', placement: 'bottom' }, tooltip: { mode: 'multi', sort: 'desc' } },
-  }[type ?? 'timeseries'];
+  const options = panelOptions[type ?? 'timeseries'];
   // A bar gauge hides the name of a single series unless it has a display name.
   const displayName = Object.keys(queries)[0]?.replaceAll(/\{\{(\w+)\}\}/g, '$${__field.labels.$1}');
   const name = type === 'bargauge' ? { displayName } : {};

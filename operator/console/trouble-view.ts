@@ -1,5 +1,5 @@
-// Live states that refuse or divert requests. The graph cannot show all of them: a server that refuses connections has no
-// figures while another one takes its requests.
+// Live states that refuse or divert requests. The graph cannot show all of them: an ejected server gets no requests, so it
+// has no failures.
 
 import { stateLines } from '#operator/commands/state-lines.ts';
 import { askStates } from '#operator/peers/fleet-states.ts';
