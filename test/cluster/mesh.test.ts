@@ -36,22 +36,12 @@ async function waitFor(condition: string, object: string): Promise<void> {
   }
 }
 
-beforeAll(async () => {
-  space = await TestSpace.create();
-  await kubectl('label', 'namespace', space.name, 'pod-security.kubernetes.io/enforce=restricted');
-  await enable(true);
-  const metadata = { name: 'stock' };
-  const labels = { [meshServiceLabel]: 'stock' };
-  const env = [{ name: 'SERVICE_NAME', value: 'stock' }];
-  const echo = { name: 'echo', image: inject('cluster').echo, ports: [{ containerPort: 3000 }], env, securityContext };
-  await space.apply([
-    ...['orders', 'stock'].map((name) => ({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name } })),
-    {
-      apiVersion: 'easegress.megaease.com/v1alpha1',
-      kind: 'ServiceMesh',
-      metadata: { name: 'shop' },
-      spec: { services: [{ name: 'orders' }, { name: 'stock' }] },
-    },
+/** The container serves port 3000. */
+function serviceOf(name: string, container: object, replicas = 1) {
+  const metadata = { name };
+  const labels = { [meshServiceLabel]: name };
+  const template = { metadata: { labels }, spec: { serviceAccountName: name, containers: [container] } };
+  return [
     {
       apiVersion: 'v1',
       kind: 'Service',
@@ -62,11 +52,40 @@ beforeAll(async () => {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
       metadata,
-      spec: {
-        selector: { matchLabels: labels },
-        template: { metadata: { labels }, spec: { serviceAccountName: 'stock', containers: [echo] } },
-      },
+      spec: { replicas, selector: { matchLabels: labels }, template },
     },
+  ];
+}
+
+function nodeContainer(name: string, script: string) {
+  return { name, image: inject('cluster').image, command: ['node', '--use-env-proxy', '-e', script], securityContext };
+}
+
+/** Starts a Job that runs `script` as the service `orders`. */
+async function startJob(name: string, script: string): Promise<void> {
+  const annotations = { 'easegress.megaease.com/mesh-port': 'none', 'easegress.megaease.com/mesh-http-proxy': 'true' };
+  const template = {
+    metadata: { labels: { [meshServiceLabel]: 'orders' }, annotations },
+    spec: { serviceAccountName: 'orders', restartPolicy: 'Never', containers: [nodeContainer('client', script)] },
+  };
+  await space.apply([{ apiVersion: 'batch/v1', kind: 'Job', metadata: { name }, spec: { template } }]);
+}
+
+beforeAll(async () => {
+  space = await TestSpace.create();
+  await kubectl('label', 'namespace', space.name, 'pod-security.kubernetes.io/enforce=restricted');
+  await enable(true);
+  const env = [{ name: 'SERVICE_NAME', value: 'stock' }];
+  const echo = { name: 'echo', image: inject('cluster').echo, ports: [{ containerPort: 3000 }], env, securityContext };
+  await space.apply([
+    ...['orders', 'stock', 'rates'].map((name) => ({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name } })),
+    {
+      apiVersion: 'easegress.megaease.com/v1alpha1',
+      kind: 'ServiceMesh',
+      metadata: { name: 'shop' },
+      spec: { services: [{ name: 'orders' }, { name: 'stock' }, { name: 'rates' }] },
+    },
+    ...serviceOf('stock', echo),
   ]);
   await waitFor('Available', 'deployment/stock');
 }, 360_000);
@@ -78,13 +97,7 @@ afterAll(async () => {
 
 it('lets a Job call a service with its first request, and complete (M1)', { timeout: 180_000 }, async () => {
   const script = `require('node:http').get('http://stock/items', (response) => response.pipe(process.stdout))`;
-  const client = { name: 'client', image: inject('cluster').image, command: ['node', '--use-env-proxy', '-e', script] };
-  const annotations = { 'easegress.megaease.com/mesh-port': 'none', 'easegress.megaease.com/mesh-http-proxy': 'true' };
-  const template = {
-    metadata: { labels: { [meshServiceLabel]: 'orders' }, annotations },
-    spec: { serviceAccountName: 'orders', restartPolicy: 'Never', containers: [{ ...client, securityContext }] },
-  };
-  await space.apply([{ apiVersion: 'batch/v1', kind: 'Job', metadata: { name: 'orders' }, spec: { template } }]);
+  await startJob('orders', script);
   await waitFor('Complete', 'job/orders');
   // Only sidecars add X-Forwarded-For.
   expect(JSON.parse(await space.kubectl('logs', 'job/orders', '-c', 'client'))).toMatchObject({
@@ -93,6 +106,45 @@ it('lets a Job call a service with its first request, and complete (M1)', { time
     headers: { 'X-Forwarded-For': [expect.stringContaining('127.0.0.1')] },
   });
 });
+
+it(
+  'loses no call when a Pod without preStop is deleted, whose own port is closed (M10)',
+  { timeout: 300_000 },
+  async () => {
+    const server = `process.on('SIGTERM', () => process.exit());
+    require('node:http').createServer((_, response) => response.end(process.env.HOSTNAME)).listen(3000, '127.0.0.1')`;
+    await space.apply(serviceOf('rates', { ...nodeContainer('app', server), ports: [{ containerPort: 3000 }] }, 2));
+    await waitFor('Available', 'deployment/rates');
+    const ofFirst = (field: string): Promise<string> =>
+      space.kubectl('get', 'pods', '-l', `${meshServiceLabel}=rates`, '-o', `jsonpath={.items[0].${field}}`);
+    const [pod, address] = [await ofFirst('metadata.name'), await ofFirst('status.podIP')];
+
+    // It sends 50 requests a second with fetch(), until the deleted Pod has answered none of the last 250.
+    await startJob(
+      'load',
+      `(async () => {
+      for (let others = -Infinity; others < 250; others++) {
+        const response = await fetch('http://rates/');
+        const text = await response.text();
+        if (text === '${pod}') others = 0;
+        console.log(response.status, text.trim());
+        await new Promise((resolve) => setTimeout(resolve, 20));
+      }
+    })()`,
+    );
+    const log = (): Promise<string> => space.kubectl('logs', 'job/load', '-c', 'client').catch(String);
+    await expect.poll(log, patience).toContain(`200 ${pod}`);
+    await expect(fetch(`http://${address}:3000/`)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
+    await space.kubectl('delete', 'pod', pod, '--wait=false');
+    await waitFor('Complete', 'job/load');
+    expect(
+      (await log())
+        .trim()
+        .split('\n')
+        .filter((line) => !line.startsWith('200 ')),
+    ).toEqual([]);
+  },
+);
 
 it('leads from an Ingress through the sidecar to the service (M25)', { timeout: 120_000 }, async () => {
   const annotation = '--annotation=easegress.ingress.kubernetes.io/mesh=true';

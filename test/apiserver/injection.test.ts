@@ -6,6 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { annotationPrefix } from '#operator/admission/injection/pod-wishes.ts';
 import { accessRules, meshRules } from '#operator/kubernetes/access.ts';
 import { meshServiceLabel, sidecarLabel } from '#operator/resources/pod.ts';
 import { sidecarTokenAudience } from '#proxy/contract/mesh-identity.ts';
@@ -17,6 +18,7 @@ import { at, render } from '#test/support/chart.ts';
 import { ClusterFleet, release } from '#test/support/cluster-fleet.ts';
 import { until, type Member } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
+import { judgesFigures } from '#test/support/judged.ts';
 import { callPort } from '#test/support/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startTcpBalancer } from '#test/support/tcp-balancer.ts';
@@ -51,10 +53,14 @@ async function create(body: object, query = {}, namespace = fleet.namespace.name
 
 const tryOut = (body: object, namespace?: string): Promise<Pod> => create(body, { dryRun: 'All' }, namespace);
 
-async function leader(): Promise<string> {
-  const path = `/apis/coordination.k8s.io/v1/namespaces/${fleet.namespace.name}/leases/${release}-leader`;
-  return String(at(await fleet.namespace.client.request({ path }), 'spec.holderIdentity'));
+const leasePath = (): string =>
+  `/apis/coordination.k8s.io/v1/namespaces/${fleet.namespace.name}/leases/${release}-leader`;
+
+async function ofLease(field: string): Promise<string> {
+  return String(at(await fleet.namespace.client.request({ path: leasePath() }), `spec.${field}`));
 }
+
+const leader = (): Promise<string> => ofLease('holderIdentity');
 
 async function sidecarOf({ metadata: { name, labels }, spec }: Pod, incoming = '127.0.0.1:0'): Promise<Sidecar> {
   const [container] = spec.initContainers ?? [];
@@ -159,12 +165,56 @@ it('denies a Pod without a port, and names the annotation (M4)', async () => {
   });
 });
 
+it('works with a quota, a LimitRange and the Pod Security Standard `restricted`', async () => {
+  const post = (path: string, body: object) => fleet.namespace.client.request({ method: 'POST', path, body });
+  const own = '/api/v1/namespaces/limited';
+  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  await post('/api/v1/namespaces', { metadata: { name: 'limited', labels } });
+  await post(`${own}/serviceaccounts`, { metadata: { name: 'orders' } });
+  const hard = { 'limits.cpu': '10' };
+  const quota = (await post(`${own}/resourcequotas`, { metadata: { name: 'cpu' }, spec: { hard } })) as object;
+  const counted = { ...quota, status: { hard, used: { 'limits.cpu': '0' } } };
+  await fleet.namespace.client.request({ method: 'PUT', path: `${own}/resourcequotas/cpu/status`, body: counted });
+  const app = {
+    name: 'app',
+    image: 'none.test/app',
+    ports: [{ containerPort: 8080 }],
+    resources: { limits: { cpu: '1', memory: '1Gi' } },
+    securityContext: {
+      runAsNonRoot: true,
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+      seccompProfile: { type: 'RuntimeDefault' },
+    },
+  };
+  const outcome = (stated: Record<string, string> = {}): Promise<unknown> => {
+    const annotations = Object.fromEntries(
+      Object.entries(stated).map(([name, text]) => [annotationPrefix + name, text]),
+    );
+    const metadata = { name: 'a', labels: { [meshServiceLabel]: 'orders' }, annotations };
+    const body = { ...pod('a', 'orders', { containers: [app] }), metadata };
+    return tryOut(body, 'limited').then((made) => at(made, 'status.qosClass'), String);
+  };
+  await expect.poll(() => outcome()).toContain('must specify limits.cpu for: easegress-sidecar');
+  expect(await outcome({ 'cpu-limit': '1' })).toBe('Burstable');
+  const equal = { 'cpu-request': '500m', 'cpu-limit': '500m', 'memory-request': '256Mi', 'memory-limit': '256Mi' };
+  expect(await outcome(equal)).toBe('Guaranteed');
+  const limits = [{ type: 'Container', default: { cpu: '500m' } }];
+  await post(`${own}/limitranges`, { metadata: { name: 'defaults' }, spec: { limits } });
+  await expect.poll(() => outcome()).toBe('Burstable');
+});
+
 it('injects and signs after the leader is killed, and the sidecars call each other (M5)', async () => {
   const { namespace } = fleet;
   const former = await leader();
   const killed = operators.find((_member, index) => former.endsWith(`:${fleet.ports[index]}`));
   if (killed === undefined) throw new Error(`the leader is ${former}`);
   await fleet.fleet.stop(killed, 'SIGKILL');
+  const killedAt = Date.now();
+  if (!judgesFigures) {
+    const shorter = { contentType: 'application/merge-patch+json', body: { spec: { leaseDurationSeconds: 1 } } };
+    await namespace.client.request({ method: 'PATCH', path: leasePath(), ...shorter });
+  }
   const containerPort = await reservePort();
   const containers = [{ name: 'app', image: 'none.test/app', ports: [{ containerPort }] }];
   const orders = await create(pod('orders-a', 'orders'));
@@ -190,6 +240,7 @@ it('injects and signs after the leader is killed, and the sidecars call each oth
     expect((await tryOut(pod('a', 'orders'))).spec.initContainers).toHaveLength(1);
     return (await leader()) !== former;
   });
+  expect(Date.parse(await ofLease('acquireTime')) - killedAt).toBeLessThan(judgesFigures ? 17_000 : Infinity);
 }, 120_000);
 
 it('creates a Pod without a sidecar while no operator runs, unless the policy is Fail (M4)', async () => {
