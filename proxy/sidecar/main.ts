@@ -55,7 +55,13 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
           observer: calls,
           around(listener, next, hosts) {
             if (listener !== outgoing) return withoutServiceHeader(next);
-            return byServicePort(relayed, byServiceHeader(withConnect((host) => hosts.choose(host) !== null, next)));
+            // The port of a service wins over the header, which may come from a client of the application.
+            return byServiceHeader(
+              byServicePort(
+                relayed,
+                withConnect((host) => hosts.choose(host) !== null, next),
+              ),
+            );
           },
           failuresOf: (listener) =>
             listener === outgoing ? outgoingFailures(service, () => uncertified()) : incomingFailures(service),

@@ -71,6 +71,11 @@ describe('the port of a listed service', () => {
     expect(await orders.metrics()).toContain('easegress_mesh_registry_services 2');
   });
 
+  it('leads to that service, even if a forwarded header names another', async () => {
+    const headers = { 'X-Mesh-Rpc-Service': 'audit.office' };
+    expect((await callPort(await portOf('stock'), '/', { headers })).instance).toBe('stock');
+  });
+
   it('relays large bodies whole', async () => {
     const body = 'x'.repeat(3_000_000);
     expect((await callPort(await portOf('stock'), '/', { method: 'POST', body })).body.length).toBe(body.length);

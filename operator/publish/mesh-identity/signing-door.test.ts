@@ -1,0 +1,39 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { silent } from '#test/support/push-operator.ts';
+import type { Talk } from '../door.ts';
+import { signingBounds, signingDoor } from './signing-door.ts';
+
+const nobody = () => Promise.resolve(null);
+
+function openDoor() {
+  const door = signingDoor({
+    verifier: { verify: nobody },
+    root: { signer: () => Promise.reject(new Error('no request is sent')), [Symbol.dispose]() {} },
+    operatorCa: () => '',
+    lifetimeMs: 60_000,
+    now: Date.now,
+    log: silent,
+  });
+  const open = (uid: string): Talk | null => {
+    const identity = { name: uid, audiences: [], validForMs: null, pod: { namespace: 'shop', name: uid, uid } };
+    const talk = door.open(identity, { send: () => true, close() {} }, nobody);
+    onTestFinished(() => talk?.closed());
+    return talk;
+  };
+  return { counts: door.counts, open };
+}
+
+it('turns away and counts the requests of one Pod above its bound, and still takes those of others', () => {
+  const { counts, open } = openDoor();
+  const [first] = Array.from({ length: signingBounds.perPod }, () => open('a'));
+  expect([open('a'), counts.busy]).toEqual([null, 1]);
+  expect(open('b')).not.toBeNull();
+  first?.closed();
+  expect(open('a')).not.toBeNull();
+});
+
+it('turns away requests above the bound of all Pods', () => {
+  const { counts, open } = openDoor();
+  for (let n = 0; n < signingBounds.requests; n++) open(String(n));
+  expect([counts.busy, open('last'), counts.busy]).toEqual([0, null, 1]);
+});
