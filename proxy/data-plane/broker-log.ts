@@ -30,7 +30,7 @@ export class BrokerLog {
   }
 
   incident({ kind, reason, detail, clientId, address, topic }: Incident): void {
-    if (!this.isNew(`${kind} ${reason}`, clientId || address)) return;
+    if (!this.isNew(`${kind} ${reason}`, clientId ?? address)) return;
     const texts = { clientId: clientId?.slice(0, longestText), topic: topic?.slice(0, longestText) };
     this.log.info({ object: this.object, ...texts, address, reason, detail }, messages[kind]);
   }

@@ -158,7 +158,7 @@ export interface Incident {
   /** One of a closed set, as in the counters. */
   readonly reason: string;
   readonly detail?: string | undefined;
-  /** Undefined until CONNECT has been read. */
+  /** Undefined if the client has none yet. */
   readonly clientId: string | undefined;
   readonly address: string;
   readonly topic?: string;

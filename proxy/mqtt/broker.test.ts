@@ -121,12 +121,14 @@ describe('incidents', () => {
     await (await subscriber(broker, 0, 4)).send(message(1));
     await (await connected(broker, 'polite', 4)).send({ cmd: 'disconnect' });
     await new Device(broker).connect('late', { properties: { authenticationMethod: 'SCRAM' } });
+    await new Device(broker).send(Buffer.from('160301', 'hex'));
     expect(incidents).toMatchObject([
       { kind: 'close', reason: 'takenOver', clientId: 'twin', address: peer.address },
       { kind: 'close', reason: 'malformed', clientId: 'twin', detail: expect.stringContaining('0x42') },
       { kind: 'subscribe', reason: 'notAuthorized', topic: '#' },
       { kind: 'publish', reason: 'notAuthorized', topic: 't' },
       { kind: 'connect', reason: 'badCredentials', clientId: 'late' },
+      { kind: 'close', reason: 'protocolError', detail: 'The client expects TLS.' },
     ]);
   });
 });

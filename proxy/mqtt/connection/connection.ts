@@ -37,6 +37,7 @@ import { subscribe, unsubscribe } from './subscriptions.ts';
 const lingerMs = 2000;
 const largestPacket = 0x0fff_ffff + 5;
 const pingresp = 0xd000;
+const tlsHandshake = 0x16;
 /** A control packet costs about as much CPU as this many bytes of messages. */
 const controlPacketCost = 8192;
 const maxPendingReplies = 1024;
@@ -246,7 +247,8 @@ export class Connection implements Receiver {
     while (!this.closed && !this.#waiting) {
       const link = this.#link;
       if (!link && (inbox.peek() ?? header.connect) !== header.connect) {
-        this.close('protocolError');
+        const text = inbox.peek() === tlsHandshake ? 'The client expects TLS.' : 'The first packet is not CONNECT.';
+        this.close('protocolError', undefined, text);
         break;
       }
       if (
@@ -306,7 +308,13 @@ export class Connection implements Receiver {
     if (outcome.kind === 'refused') {
       const { reason, text: detail } = outcome;
       counters.refusedConnects[reason]++;
-      broker.onIncident({ kind: 'connect', reason, detail, clientId: connect.clientId, address: this.#peer.address });
+      broker.onIncident({
+        kind: 'connect',
+        reason,
+        detail,
+        clientId: connect.clientId || undefined,
+        address: this.#peer.address,
+      });
       this.close('refused', outcome.code, detail);
       return;
     }
