@@ -20,6 +20,8 @@ const BATCH_BYTES = 1024 * 1024;
 /** Above this, messages are refused until the server has caught up. */
 const BACKLOG_BYTES = 32 * 1024 * 1024;
 const OPERATION_BYTES = 512;
+/** Also replaces the library's words for it, which speak of its own options. */
+const CLOSED = 'the server closed the connection';
 
 export interface LinkOptions {
   readonly server: RedisServer;
@@ -65,7 +67,7 @@ export class Link {
     this.#wakeUps = createClient(options.server, options.policy);
     for (const client of [this.#commands, this.#wakeUps]) {
       client.on('error', (error: unknown) => this.#fail(error));
-      client.on('end', () => this.#fail(new Error('the server closed the connection')));
+      client.on('end', () => this.#fail(new Error(CLOSED)));
     }
     this.#wakeUps.on('message', () => {
       this.#woken = true;
@@ -195,7 +197,8 @@ export class Link {
   #fail(cause: unknown): void {
     if (this.#failure) return;
     // The library's errors carry the command with its arguments, which may be a password or a payload.
-    const reason = cause instanceof Error ? cause.message || String(Reflect.get(cause, 'code')) : String(cause);
+    const told = cause instanceof Error ? cause.message || String(Reflect.get(cause, 'code')) : String(cause);
+    const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(told) ? CLOSED : told;
     const failure = new Error(`the store at ${this.#options.server.address} is unavailable: ${reason}`);
     this.#failure = failure;
     clearInterval(this.#timer);

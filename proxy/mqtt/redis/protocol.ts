@@ -30,7 +30,13 @@ export interface Results {
     readonly total: number;
     readonly sessions?: readonly (Omit<SessionSummary, 'subscriptions'> & Partial<SessionSummary>)[];
   };
-  readonly tick: { readonly unfinished: boolean; readonly outOfMemory: boolean; readonly figures: StoreFigures };
+  readonly tick: {
+    readonly unfinished: boolean;
+    readonly outOfMemory: boolean;
+    /** Grows with each message. */
+    readonly sequence: number;
+    readonly figures: StoreFigures;
+  };
   readonly returnWill: false;
   readonly wait: false;
   readonly retire: false;

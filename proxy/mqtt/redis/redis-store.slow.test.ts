@@ -110,6 +110,18 @@ suite(`two proxies${missing}`, () => {
     await expect.poll(() => staying.texts.toSorted()).toEqual(['1', '2', '3', '4']);
   });
 
+  it('connected members get the shared messages that wait for a persistent one that leaves', async () => {
+    const [a, b] = [proxy(), proxy()];
+    const leaving = await StoreClient.open(a, 'w1', { receiveMaximum: 1 });
+    for (const filter of ['$share/g/job', 'own']) await leaving.subscribe(filter);
+    for (const [at, topic] of ['job', 'job', 'own', 'job'].entries()) await a.publish(message(topic, `${topic} ${at}`));
+    const staying = await StoreClient.open(b, 'w2');
+    await staying.subscribe('$share/g/job');
+    leaving.session.close({ publishWill: false });
+    await staying.gets('job 1', 'job 3');
+    await (await StoreClient.open(a, 'w1')).gets('job 0', 'own 2');
+  });
+
   it('the other proxy publishes the wills of one whose lease has expired', async () => {
     await using route = await severedLink(valkey.port);
     const cut = proxy({ server: { address: `127.0.0.1:${route.port}` } });
@@ -290,8 +302,12 @@ suite(`the server${missing}`, () => {
     expect(store.lines.join()).toContain('set its maxmemory-policy to noeviction');
     await own.command('SCRIPT', 'FLUSH');
     expect(await store.publish(message('t', 'x'))).toBe('noSubscribers');
+    await store.publish(message('t', 'x', { retain: true }));
+    await expect.poll(() => store.figures().retainedMessages).toBe(1);
+    expect(store.lines.join()).not.toContain('has lost');
     await own.command('FLUSHALL');
     await expect.poll(() => device.ended).toBe('unavailable');
+    await expect.poll(() => store.lines.join()).toContain('has lost sessions or messages');
   });
 
   it('an account that is confined to the keys of the object works, over TLS', async () => {

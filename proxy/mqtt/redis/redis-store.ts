@@ -55,6 +55,7 @@ class RedisStore implements Store {
   #retryMs = FIRST_RETRY_MS;
   #retry: NodeJS.Timeout | undefined;
   #outOfMemory = false;
+  #sequence = 0;
   #closed = false;
   #figures: StoreFigures = {
     sessions: 0,
@@ -191,12 +192,16 @@ class RedisStore implements Store {
     for (const [reason, count] of Object.entries(drops)) this.#options.onDrop(reason as DropReason, count);
   }
 
-  #ticked({ figures, outOfMemory }: Results['tick']): void {
+  #ticked({ figures, outOfMemory, sequence }: Results['tick']): void {
     const { log } = this.#options;
     if (this.#member !== this.#link.node) log.info(this.#fields(), 'connected to the MQTT store');
     if (outOfMemory && !this.#outOfMemory) {
       log.error(this.#fields(), 'the MQTT store is out of memory and refuses new messages; raise its maxmemory');
     }
+    if (sequence < this.#sequence) {
+      log.error(this.#fields(), 'the MQTT store has lost sessions or messages; give its server an append-only file');
+    }
+    this.#sequence = sequence;
     this.#member = this.#link.node;
     this.#outOfMemory = outOfMemory;
     this.#figures = figures;

@@ -123,6 +123,7 @@ function run.tick()
   return {
     unfinished = commandsLeft <= 0,
     outOfMemory = outOfMemory,
+    sequence = totals.sequence,
     figures = {
       sessions = call('ZCARD', 'sessions'), subscriptions = totals.subscriptions,
       queuedMessages = totals.queuedMessages, queuedBytes = queuedBytes(),

@@ -1,6 +1,9 @@
 // The script's part for the life of a session: connections, takeover, wills, expiry, and the clients of a dead proxy.
 
 export const sessions = /* lua */ `
+-- The server does nothing else while it moves these messages.
+local MAX_HANDED_OVER = 10000
+
 local function takeWill(session)
   local will = session.will
   if not will then return end
@@ -36,15 +39,35 @@ local function claimWills()
 end
 
 -- Another member of the group gets the message, unless its delivery with QoS 2 has begun (4.8.2).
-local function handOver(entry)
+local function handOver(entry, mustBeReady)
   if not entry.share or (entry.order and entry.qos == 2) then return false end
   local session, options = chooseMember(entry.share, entry.size)
-  if not session then return false end
+  if not session or (mustBeReady and (not session.node or isFull(session, entry.size))) then return false end
   deliver(session, {
     message = entry.message, size = entry.size, expiresAt = entry.expiresAt, share = entry.share, retain = entry.retain,
     qos = math.min(entry.qos, options.qos), identifiers = options.identifier and { options.identifier },
   })
   return true
+end
+
+local function isMember(session)
+  for _, written in ipairs(call('HKEYS', 'subscriptions:' .. session.id)) do
+    if string.sub(written, 1, 7) == '$share/' then return true end
+  end
+end
+
+-- Connected members take over the shared messages that wait for a client that has left.
+local function handOverWaiting(session)
+  if session.count == session.inflight or not isMember(session) then return end
+  local key, before = 'queue:' .. session.id, session.count
+  for at, text in ipairs(call('LRANGE', key, 0, MAX_HANDED_OVER - 1)) do
+    local entry = cjson.decode(text)
+    if handOver(entry, true) then
+      charge(session, entry, -1)
+      call('LSET', key, at - 1, '')
+    end
+  end
+  if session.count < before then call('LREM', key, before - session.count, '') end
 end
 
 local function discard(session)
@@ -69,6 +92,7 @@ local function detach(session, reason)
   call('SREM', 'clients:' .. session.node, session.id)
   session.node, session.connection = nil, nil
   if session.expirySeconds == 0 then return discard(session) end
+  handOverWaiting(session)
   session.expiresAt = now + session.expirySeconds * 1000
   call('ZADD', 'session-expiry', session.expiresAt, session.id)
   if session.will and session.will.delaySeconds > 0 then
