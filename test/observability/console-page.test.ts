@@ -106,7 +106,7 @@ describe('with 10 objects', () => {
     await page.getByRole('link', { name: 'Slow first' }).click();
     await page.getByRole('link', { name: '5 min', exact: true }).click();
     await page.waitForResponse(/graph\?window=5m.*order=latency/);
-    await page.locator('.problems').getByRole('link', { name: '/checkout' }).click();
+    await page.locator('.problems').getByRole('link', { name: 'shop.example/checkout' }).first().click();
     await shows(page, /^Route shop\.example\/checkout/);
     await expect.poll(() => page.locator('.node.error').allInnerTexts()).toContainEqual(expect.stringMatching(/^127/));
     expect(await page.locator('.graph').innerText()).not.toContain('catalog');

@@ -222,7 +222,8 @@ describe('Prometheus', () => {
   it('gets the same series in both formats, and no family twice', async () => {
     const { metrics } = world.proxy();
     const [plain, open] = [await metrics.render('prometheus'), await metrics.render('openmetrics')];
-    const names = (page: string): string[] => [...new Set(page.match(/^\w+/gm))];
+    // Node only has a series of active requests while one is in progress.
+    const names = (page: string): string[] => [...new Set(page.match(/^(?!nodejs_active_requests)\w+/gm))];
     expect(names(open)).toEqual(names(plain));
     const families: string[] = open.match(/(?<=^# TYPE )\S+/gm) ?? [];
     expect(families.filter((family, index) => families.indexOf(family) !== index)).toEqual([]);
