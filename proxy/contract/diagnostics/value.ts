@@ -11,7 +11,7 @@ export const valueDiagnostics = {
   SuspiciousValue: {
     severity: 'warning',
     title: 'Value is probably a mistake',
-    cause: 'The filter runs, but it ignores the value or a part of it, or no request can match the value.',
+    cause: 'The object is accepted, but the value is ignored in whole or in part, or cannot have the intended effect.',
     remedy: 'Change the value as the message suggests.',
   },
 } as const;
