@@ -21,10 +21,15 @@ const notZero = 3;
 /** Null without a valid `traceparent`, of which there must be one. */
 export function readTraceContext(headers: HeaderList): TraceContext | null {
   const parent = readTraceparent(headers);
-  return parent === null ? null : { ...parent, state: headers.getAll('tracestate').join(',') };
+  if (parent === null) return null;
+  const { traceId, parentId, sampled } = parent;
+  return { traceId, parentId, sampled, state: headers.getAll('tracestate').join(',') };
 }
 
-export function readTraceparent(headers: HeaderList): Omit<TraceContext, 'state'> | null {
+/** `random`: the sender promises that the trace ID is random, which samplers rely on. */
+export function readTraceparent(
+  headers: HeaderList,
+): (Omit<TraceContext, 'state'> & { readonly random: boolean }) | null {
   const first = headers.indexOf('traceparent');
   if (first === -1 || headers.indexOf('traceparent', first + 1) !== -1) return null;
   // VERSION-TRACE-PARENT-FLAGS. Later versions may have more behind a dash; `ff` is none.
@@ -34,7 +39,14 @@ export function readTraceparent(headers: HeaderList): Omit<TraceContext, 'state'
   if (version === 'ff' || text[2] !== '-' || text[35] !== '-' || text[52] !== '-') return null;
   if (numberIn(text, 3, 35) !== notZero || numberIn(text, 36, 52) !== notZero) return null;
   if (numberIn(text, 0, 2) < anyNumber || numberIn(text, 53, 55) < anyNumber) return null;
-  return { traceId: text.slice(3, 35), parentId: text.slice(36, 52), sampled: '13579bdf'.includes(text.charAt(54)) };
+  const digit = text.charCodeAt(54);
+  const flags = digit - (digit < 0x61 ? 0x30 : 0x57);
+  return {
+    traceId: text.slice(3, 35),
+    parentId: text.slice(36, 52),
+    sampled: (flags & 1) !== 0,
+    random: (flags & 2) !== 0,
+  };
 }
 
 /** 0 unless all are digits. A regular expression takes several times as long, and traced requests all come here. */

@@ -17,12 +17,15 @@ export interface Incoming {
   readonly sampled: boolean | null;
   /** B3's flag that asks all services to keep the trace. */
   readonly debug?: boolean;
+  /** The flag of Trace Context Level 2 that says the trace ID is random. */
+  readonly random?: boolean;
 }
 
 export interface Outgoing {
   readonly traceId: string;
   readonly isSampled: boolean;
   readonly isDebug: boolean;
+  readonly isRandom: boolean;
 }
 
 /** The formats of which there are headers, valid or not. One pass, because most requests have none. */
@@ -75,7 +78,9 @@ function readSingle(headers: HeaderList): Incoming | null {
 
 function readMulti(headers: HeaderList): Incoming | null {
   const decision = headers.get('x-b3-flags') === '1' ? 'd' : headers.get('x-b3-sampled');
-  return b3Of(headers.get('x-b3-traceid'), headers.get('x-b3-spanid'), decision);
+  // Some tracers print IDs as numbers, without leading zeros.
+  const traceId = headers.get('x-b3-traceid')?.padStart(32, '0');
+  return b3Of(traceId, headers.get('x-b3-spanid')?.padStart(16, '0'), decision);
 }
 
 function b3Of(traceId: string | undefined, parentId: string | undefined, decision = ''): Incoming | null {
@@ -91,7 +96,7 @@ const stateMember = /^(?:[a-z0-9][a-z0-9_*/@-]{0,255}=[\x20-\x2b\x2d-\x3c\x3e-\x
 
 function isTraceState(text: string): boolean {
   const members = text.split(',').filter((member) => member.trim() !== '');
-  return members.length <= 32 && members.every((member) => stateMember.test(member.trim()));
+  return members.length > 0 && members.length <= 32 && members.every((member) => stateMember.test(member.trim()));
 }
 
 /** Keeps `tracestate`, which is passed on as it is. */
@@ -105,8 +110,9 @@ const multiNames = ['x-b3-traceid', 'x-b3-spanid', 'x-b3-parentspanid', 'x-b3-sa
 
 /** The headers must not have these formats yet. */
 export function addFormats(headers: HeaderList, formats: number, trace: Outgoing, spanId: string): void {
-  const { traceId, isSampled, isDebug } = trace;
-  if (formats & w3c) headers.appendValid('traceparent', `00-${traceId}-${spanId}${isSampled ? '-01' : '-00'}`);
+  const { traceId, isSampled, isDebug, isRandom } = trace;
+  const flags = isRandom ? (isSampled ? '-03' : '-02') : isSampled ? '-01' : '-00';
+  if (formats & w3c) headers.appendValid('traceparent', `00-${traceId}-${spanId}${flags}`);
   if (formats === w3c) return;
   const id = shortTraceId(traceId);
   const decision = isSampled ? '1' : '0';

@@ -21,6 +21,7 @@ export class TracedRequest implements RequestTrace {
   /** The decision at the start, which servers are told. */
   readonly isSampled: boolean;
   readonly isDebug: boolean;
+  readonly isRandom: boolean;
   readonly mayBeKept: boolean;
   attempts: Attempt[] | null = null;
   private readonly headers: HeaderList;
@@ -42,6 +43,7 @@ export class TracedRequest implements RequestTrace {
     this.traceId = incoming === null || incoming.traceId === '' ? traceIdIn(fresh) : incoming.traceId;
     this.spanId = spanIdIn(fresh);
     this.isDebug = incoming?.debug === true;
+    this.isRandom = incoming?.random === true;
     this.mayBeKept = this.isSampled || policy.keepFailed || policy.keepSlowerThan !== Number.POSITIVE_INFINITY;
     if (present !== 0) {
       removeFormats(headers, present);
