@@ -82,7 +82,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   await using run = new AsyncDisposableStack();
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   if (settings.otel?.unused.length) {
-    const remedy = 'an export needs OTEL_TRACES_EXPORTER=otlp or OTEL_LOGS_EXPORTER=otlp; see docs/tracing.md';
+    const remedy = 'docs/tracing.md lists those that are read; most need OTEL_TRACES_EXPORTER=otlp';
     log.warn({ variables: settings.otel.unused, remedy }, 'variables of OpenTelemetry have no effect');
   }
   const metrics = createMetrics(log);

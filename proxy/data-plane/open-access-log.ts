@@ -62,7 +62,7 @@ function openExporter(otlp: LogExport, { cells, log }: Kit): LogExporter {
         // It loads node:http2, which other proxies do not need.
         const { collectorClient } = await import('#proxy/otlp/collector-client.ts');
         client ??= collectorClient(otlp.collector, 'logs', outbound);
-        await client.send(body, signal);
+        return client.send(body, signal);
       },
       close: () => client?.close(),
     },

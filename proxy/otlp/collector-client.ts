@@ -5,6 +5,7 @@
 import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
+import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Collector } from '#proxy/contract/collector.ts';
@@ -12,8 +13,8 @@ import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { ExportError } from './export-error.ts';
 
 export interface CollectorClient {
-  /** Resolves when the collector has taken the batch. Any error but an ExportError is one of the connection. */
-  send(body: Uint8Array, signal: AbortSignal): Promise<void>;
+  /** Resolves to the number of items that the collector has rejected. Any error but an ExportError is one of the connection. */
+  send(body: Uint8Array, signal: AbortSignal): Promise<number>;
   close(): void;
 }
 
@@ -24,14 +25,28 @@ const paths = {
 
 type Signal = keyof typeof paths;
 
+/** Finds the number of rejected items in the body of a response. */
+type RejectedIn = (body: Buffer) => Promise<number>;
+
+interface Posting {
+  /** For a URL without a path. */
+  readonly usualPath: string;
+  readonly type: string;
+  readonly rejectedIn?: RejectedIn;
+}
+
 /** It connects with the first batch. Idle connections do not keep the process alive. */
 export function collectorClient(collector: Collector, signal: Signal, outbound: Outbound): CollectorClient {
   const allowed = collector.outside === true ? outbound.within([]) : outbound;
   const { protocol } = collector;
-  if (protocol === 'grpc') return grpcClient(collector, paths[signal].grpc, allowed);
+  const rejectedIn: RejectedIn = async (body) =>
+    body.length === 0 || protocol === 'zipkin'
+      ? 0
+      : (await import('./partial-success.ts')).rejectedIn(body, protocol, signal);
+  if (protocol === 'grpc') return grpcClient(collector, { path: paths[signal].grpc, rejectedIn }, allowed);
   const usualPath = protocol === 'zipkin' ? '/api/v2/spans' : paths[signal].http;
   const type = protocol === 'http/protobuf' ? 'application/x-protobuf' : 'application/json';
-  return postingClient(collector, { usualPath, type }, allowed);
+  return postingClient(collector, { usualPath, type, rejectedIn }, allowed);
 }
 
 const compress = promisify(gzip);
@@ -39,10 +54,9 @@ const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 /** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS. */
 const retryableCodes: ReadonlySet<number> = new Set([1, 4, 10, 11, 14, 15]);
 
-/** `usualPath` is for a URL without one. */
 export function postingClient(
   collector: Omit<Collector, 'protocol'>,
-  { usualPath, type }: { readonly usualPath: string; readonly type: string },
+  { usualPath, type, rejectedIn }: Posting,
   outbound: Outbound,
 ): CollectorClient {
   const url = new URL(collector.url);
@@ -67,14 +81,29 @@ export function postingClient(
           .end(bytes);
       });
       // The body is not logged: a tenant could otherwise read what any server responds.
-      await new Promise((resolve) => response.on('error', resolve).on('close', resolve).resume());
+      const chunks = firstChunks(response);
+      await new Promise((resolve) => response.on('error', resolve).on('close', resolve));
       checkStatus(response.statusCode ?? 0, response.headers['retry-after']);
       if (isWebPage(response)) {
         throw new ExportError('the server responded with a web page; check the port and path of the collector', null);
       }
+      return rejectedIn?.(Buffer.concat(chunks)) ?? 0;
     },
     close: () => agent.destroy(),
   };
+}
+
+const longestResponse = 65_536;
+
+/** Reads a stream to its end. The list is filled meanwhile. */
+function firstChunks(stream: Readable): Buffer[] {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  stream.on('data', (chunk: Buffer) => {
+    length += chunk.length;
+    if (length <= longestResponse) chunks.push(chunk);
+  });
+  return chunks;
 }
 
 /** The web interfaces of tracing systems, and login pages, answer any path with 200. */
@@ -86,6 +115,8 @@ const noGrpc = 'the server does not speak gRPC; check the protocol and port';
 
 /** Node's own messages for a wrong port or scheme name only the parser that has failed. */
 function explained(error: NodeJS.ErrnoException): Error {
+  // A name with several addresses, such as localhost, fails with an error that has no message.
+  if (error instanceof AggregateError && error.errors[0] instanceof Error) return error.errors[0];
   const { code = '', message } = error;
   if (code.startsWith('HPE_')) {
     return new ExportError('the server does not speak HTTP/1.1; port 4317 usually needs the protocol grpc', null);
@@ -103,7 +134,11 @@ function checkStatus(status: number, retryAfter = ''): void {
   throw new ExportError(`the collector responded with status ${status}`, wait);
 }
 
-function grpcClient(collector: Collector, path: string, outbound: Outbound): CollectorClient {
+function grpcClient(
+  collector: Collector,
+  { path, rejectedIn }: { readonly path: string; readonly rejectedIn: RejectedIn },
+  outbound: Outbound,
+): CollectorClient {
   const { origin, hostname } = new URL(collector.url);
   const headers = {
     'user-agent': 'easegress',
@@ -130,11 +165,12 @@ function grpcClient(collector: Collector, path: string, outbound: Outbound): Col
       }
       const stream = session.request(headers, { signal });
       const fields: IncomingHttpHeaders = {};
+      const chunks = firstChunks(stream);
       try {
         await new Promise((resolve, reject) => {
           const take = (more: IncomingHttpHeaders): void => void Object.assign(fields, more);
           stream.on('response', take).on('trailers', take).on('error', reject).on('close', resolve);
-          stream.resume().end(message);
+          stream.end(message);
         });
       } catch (error) {
         // A connection that has timed out may be dead without our knowing.
@@ -142,6 +178,7 @@ function grpcClient(collector: Collector, path: string, outbound: Outbound): Col
         throw error instanceof Error ? explained(error.cause instanceof Error ? error.cause : error) : error;
       }
       checkCall(fields);
+      return rejectedIn(Buffer.concat(chunks));
     },
     close,
   };

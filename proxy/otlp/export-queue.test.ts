@@ -1,11 +1,14 @@
 import { once } from 'node:events';
+import { createServer as createHttpServer, type ServerResponse } from 'node:http';
 import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 import type { Collector } from '#proxy/contract/collector.ts';
 import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
+import { reservePort } from '#test/support/ports.ts';
 import { serveLocally } from '#test/support/spans.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { collectorClient } from './collector-client.ts';
@@ -51,6 +54,55 @@ it('repeats a batch after 503, drops one after 400, and reports each change once
   for (const items of ['ab', 'cdef', 'g']) await send(items);
   expect(bodies).toEqual(['ab', 'ab', 'cd', 'ef', 'g'].map((body) => `/v1/traces ${body}`));
   expect(seen).toEqual({ sent: 3, dropped: 4, troubles: ['the collector responded with status 400', null] });
+});
+
+it('does not report every change of a collector that refuses every other batch', async () => {
+  let requests = 0;
+  using server = await serveLocally((_, response) => response.writeHead(requests++ % 2 === 0 ? 400 : 200).end());
+  const { seen, send } = queueTo({ url: `http://127.0.0.1:${server.port}` });
+  for (const item of 'abcdefgh') await send(item);
+  expect(seen).toEqual({ sent: 4, dropped: 4, troubles: [expect.any(String), null, expect.any(String)] });
+});
+
+it('says why it cannot connect to a name with several addresses', async () => {
+  const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+  const lookup: Outbound['lookup'] = (_name, _options, done) => void setImmediate(done, null, addresses);
+  const url = `http://collector.test:${await reservePort()}`;
+  const outbound = Object.assign(new Outbound(allowAll), { lookup });
+  const client = collectorClient({ protocol: 'http/json', url, headers: {}, gzip: false }, 'traces', outbound);
+  await expect(client.send(Buffer.of(), AbortSignal.timeout(10_000))).rejects.toThrow(/ECONNREFUSED 127/);
+  client.close();
+});
+
+it('holds back further batches while the collector asks for a longer pause than one batch may take', async () => {
+  let requests = 0;
+  using server = await serveLocally((_, response) => {
+    response.writeHead(requests++ === 0 ? 429 : 200, { 'retry-after': '50' }).end();
+  });
+  const { queue, seen } = queueTo({ url: `http://127.0.0.1:${server.port}` });
+  for (const item of 'abcd') queue.add(item);
+  await vi.waitUntil(() => seen.dropped === 2, { timeout: 10_000, interval: 5 });
+  expect([requests, queue.room]).toEqual([1, 2]);
+  await queue.close(10_000);
+  expect(seen).toMatchObject({ sent: 2, dropped: 2 });
+});
+
+it.each([
+  ['http/json', Buffer.from('{"partialSuccess":{"rejectedSpans":"1"}}'), 1],
+  ['http/protobuf', Buffer.of(10, 2, 8, 1), 1],
+  ['http/protobuf', Buffer.from('OK'), 0],
+  ['grpc', Buffer.concat([Buffer.of(1, 0, 0, 0, 0), gzipSync(Buffer.of(10, 2, 8, 1))]), 1],
+] as const)('counts what a collector rejects in a successful response, by %s', async (protocol, body, dropped) => {
+  const server = (protocol === 'grpc' ? createServer() : createHttpServer()).listen(0, '127.0.0.1');
+  server.on('request', (_: unknown, response: ServerResponse) =>
+    response.writeHead(200, { 'grpc-status': 0 }).end(body),
+  );
+  await once(server, 'listening');
+  const { queue, seen } = queueTo({ protocol, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+  for (const item of 'ab') queue.add(item);
+  await queue.close(10_000);
+  server.close();
+  expect(seen).toMatchObject({ sent: 2 - dropped, dropped, troubles: { length: dropped } });
 });
 
 it('sends a batch that is too large in parts', async () => {

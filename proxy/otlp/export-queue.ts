@@ -36,6 +36,9 @@ export interface ExportParts<T> {
 const usualMaxBytes = 1_000_000;
 const firstWaitMs = 250;
 const longestWaitMs = 5000;
+const longestPauseMs = 60_000;
+/** A collector that fails now and then counts as working after this long without a failure, so the log stays short. */
+const calmMs = 60_000;
 
 export class ExportQueue<T> {
   private readonly parts: ExportParts<T>;
@@ -48,6 +51,9 @@ export class ExportQueue<T> {
   private timer: NodeJS.Timeout | null = null;
   private sending: Promise<void> | null = null;
   private isTroubled = false;
+  /** Exports have failed again soon after they had recovered. */
+  private isFlapping = false;
+  private failedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ExportParts<T>) {
     this.parts = parts;
@@ -117,16 +123,26 @@ export class ExportQueue<T> {
         await this.send(batch.slice(0, batch.length >> 1));
         return await this.send(batch.slice(batch.length >> 1));
       }
-      await this.deliver(body);
-      counted(batch.length, 0);
-      this.report(null);
+      const rejected = Math.min(batch.length, await this.deliver(body));
+      counted(batch.length - rejected, rejected);
+      this.report(
+        rejected === 0 ? null : new ExportError('the collector has rejected a part of a batch; see its log', null),
+      );
     } catch (error) {
       counted(0, batch.length);
       this.report(error);
+      // The collector's wish for a pause also holds for the next batch.
+      if (error instanceof ExportError && error.retryAfter)
+        await this.pause(Math.min(error.retryAfter, longestPauseMs));
     }
   }
 
-  private async deliver(body: Uint8Array): Promise<void> {
+  /** Ends early when the queue is closing. */
+  private pause(ms: number): Promise<void> {
+    return sleep(ms, undefined, { signal: this.closing.signal, ref: false }).catch(() => {});
+  }
+
+  private async deliver(body: Uint8Array): Promise<number> {
     const { client, limits } = this.parts;
     const end = performance.now() + limits.exportTimeout;
     const timeout = AbortSignal.timeout(limits.exportTimeout);
@@ -141,13 +157,20 @@ export class ExportQueue<T> {
         if (asked === null || this.closing.signal.aborted || performance.now() + wait >= end) throw error;
         // A single failure is usual: the collector may just have closed an idle connection.
         if (backOff > firstWaitMs) this.report(error);
-        // It only rejects when the queue is closing, and then the last attempt is made at once.
-        await sleep(wait, undefined, { signal: this.closing.signal, ref: false }).catch(() => {});
+        await this.pause(wait);
       }
     }
   }
 
   private report(error: unknown): void {
+    const now = performance.now();
+    if (error !== null) {
+      this.isFlapping ||= !this.isTroubled && now - this.failedAt < calmMs;
+      this.failedAt = now;
+    } else if (this.isFlapping) {
+      if (now - this.failedAt < calmMs) return;
+      this.isFlapping = false;
+    }
     if (this.isTroubled === (error !== null)) return;
     this.isTroubled = error !== null;
     this.parts.troubled(error === null || error instanceof Error ? error : new Error('the export failed'));

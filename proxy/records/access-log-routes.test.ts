@@ -178,7 +178,7 @@ describe('the export', () => {
     const exporter = new LogExporter({
       collector: { protocol: 'http/protobuf', url: 'http://collector.test', headers: {}, gzip: false },
       resource: {},
-      client: { send: () => Promise.resolve(), close: () => undefined },
+      client: { send: () => Promise.resolve(0), close: () => undefined },
       counted(sent, dropped) {
         counts.sent += sent;
         counts.dropped += dropped;

@@ -36,6 +36,7 @@ function agentClient({ hostname, port }: URL, outbound: Outbound): CollectorClie
       await new Promise<void>((resolve, reject) => {
         socket.on('error', reject).send(body, Number(port), address, (error) => (error ? reject(error) : resolve()));
       }).finally(() => socket.close());
+      return 0;
     },
     close() {},
   };

@@ -26,6 +26,13 @@ interface OpenQueue {
   waiting: number;
 }
 
+interface QueueUse extends Pick<OpenQueue, 'shares'> {
+  /** Whose span has opened the queue. Others with equal settings use it too. */
+  readonly owner: string;
+  /** Called for spans of objects that were sent or dropped. */
+  readonly left: (spans: number) => void;
+}
+
 /** For all collectors of objects together. That of the proxy has its own queue, which tenants' collectors cannot fill. */
 export const maxWaitingSpans = 65_536;
 const idleMs = 60_000;
@@ -48,7 +55,7 @@ export class SpanExports {
 
   /** Queues all spans of a request or none, and says which. */
   add(destination: Destination, spans: RequestSpans, owner: string): boolean {
-    const open = this.open(destination, spans[0].service);
+    const open = this.open(destination, spans[0].service, owner);
     open.wasUsed = true;
     const { queue, shares } = open;
     // A queue takes no more than it leaves free, so collectors that are down cannot take the room of all others.
@@ -70,7 +77,7 @@ export class SpanExports {
     await Promise.all(Array.from(this.queues.values(), ({ queue }) => queue.close(withinMs)));
   }
 
-  private open(destination: Destination, service: Service): OpenQueue {
+  private open(destination: Destination, service: Service, owner: string): OpenQueue {
     // A batch of Jaeger names one service.
     const isOfService = destination.collector.protocol.startsWith('jaeger');
     const key = isOfService ? destination.key + JSON.stringify(service) : destination.key;
@@ -78,7 +85,7 @@ export class SpanExports {
     if (known !== undefined) return known;
     this.prepare();
     const shares = destination.isOfProxy ? new QueueShares(destination.limits.maxQueueSize) : null;
-    const queue = this.newQueue(destination, shares, (spans) => this.addWaiting(open, -spans));
+    const queue = this.newQueue(destination, { owner, shares, left: (spans) => this.addWaiting(open, -spans) });
     const open: OpenQueue = { queue, shares, wasUsed: true, waiting: 0 };
     this.queues.set(key, open);
     this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
@@ -92,13 +99,12 @@ export class SpanExports {
 
   private newQueue(
     { collector, limits, isOfProxy }: Destination,
-    shares: QueueShares | null,
-    left: (spans: number) => void,
+    { owner, shares, left }: QueueUse,
   ): ExportQueue<SpanFacts> {
     const { log, counted, outbound } = this.kit;
     const { protocol } = collector;
     // Path and query may hold a key.
-    const fields = { collector: new URL(collector.url).host, protocol };
+    const fields = { collector: new URL(collector.url).host, protocol, ...(isOfProxy ? {} : { unit: owner }) };
     return new ExportQueue<SpanFacts>({
       // Whoever starts the proxy may name any collector, also one on loopback.
       client: spanClient(collector, isOfProxy ? new Outbound(allowAll) : outbound),
