@@ -1,4 +1,4 @@
-// What a driver does for one product, and what it gets. A driver only speaks its protocol. Back-off, rotation of
+// The interface between a registry's driver and the operator. A driver only speaks its protocol. Back-off, rotation of
 // endpoints, confirmation of sudden loss, validation, bounds, status and metrics are in watcher.ts.
 
 import type { Link } from './link.ts';
@@ -9,9 +9,9 @@ export interface Instance {
   /** An IP address or a host name. */
   readonly address: string;
   readonly port: number;
-  /** Absent = `http`. */
+  /** The default is `http`. */
   readonly scheme?: 'http' | 'https' | undefined;
-  /** Relative to the other instances, on any scale. Absent or 0 = the usual share. */
+  /** Relative to the other instances, on any scale. Without it, or with 0, the instance gets the usual share. */
   readonly weight?: number | undefined;
   readonly tags?: readonly string[] | undefined;
   /** The registry lists it although its lease has run out. It is used all the same, and counted. */

@@ -1,4 +1,4 @@
-// Checks what a registry lists. Anyone who can register can write anything there, so nothing is taken on trust.
+// Checks what a registry lists. Anyone who can register can write anything there, so every field is validated.
 
 import { isIP, SocketAddress } from 'node:net';
 import type { Instance } from './driver.ts';

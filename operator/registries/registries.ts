@@ -25,7 +25,7 @@ import { RegistryWatcher, type Timing } from './watcher.ts';
 export type Access = Pick<LinkOptions, 'spec' | 'credentials' | 'allows'>;
 
 export interface RegistriesOptions {
-  /** The connect policy. `outside`: a tenant has supplied the address. Absent = everything is allowed. */
+  /** The connect policy. `outside`: a tenant has supplied the address. By default everything is allowed. */
   readonly policy?: { allows(address: string, outside?: boolean): boolean };
   readonly drivers?: Drivers;
   readonly timing?: Partial<Timing>;

@@ -312,7 +312,7 @@ export class RegistryWatcher implements AsyncDisposable {
     this.options.log.warn(fields, 'cannot read registry; keeping its last known instances');
   }
 
-  /** Once a minute for each topic. */
+  /** Logs each kind of problem at most once a minute. */
   private mayLog(topic: string): boolean {
     const now = this.clock.now();
     if (now - (this.logged.get(topic) ?? Number.NEGATIVE_INFINITY) < 60_000) return false;

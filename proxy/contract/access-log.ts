@@ -9,7 +9,7 @@ export const accessLogContent = z.strictObject({
   enabled: z.boolean().optional(),
   sampleRate: z.number().min(0).max(1).optional(),
   keepStatuses: z.array(z.strictObject({ from: z.number().int(), to: z.number().int() })).optional(),
-  /** Milliseconds; 0 = duration does not matter. */
+  /** Milliseconds. With 0, the duration does not matter. */
   keepSlowerThan: z.number().min(0).optional(),
   format: z.string().optional(),
   /** Name → template. They are added to the inherited ones. */
@@ -69,7 +69,7 @@ export interface TemplateVariable {
   /** The text between the previous variable and this one. */
   readonly before: string;
   readonly name: string;
-  /** In lower case; `` unless the variable is `ReqHeader.NAME` or `RespHeader.NAME`. */
+  /** In lower case; '' unless the variable is `ReqHeader.NAME` or `RespHeader.NAME`. */
   readonly header: string;
 }
 

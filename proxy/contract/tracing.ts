@@ -16,7 +16,7 @@ const spanCollector = collectorContent.extend({
 export type SpanCollector = z.infer<typeof spanCollector>;
 
 export const tracingContent = z.strictObject({
-  /** Absent = that of the proxy. Empty = spans are not exported. */
+  /** The default is that of the proxy. If it is empty, spans are not exported. */
   collectors: z.array(spanCollector).optional(),
   /** For `collectors`. */
   batchLimits: z
@@ -27,10 +27,10 @@ export const tracingContent = z.strictObject({
   sampleRate: z.number().min(0).max(1).optional(),
   headerFormat: z.enum(headerFormats).optional(),
   trustIncoming: z.boolean().optional(),
-  /** Milliseconds; 0 = none are kept for being slow. */
+  /** Milliseconds. With 0, none are kept for being slow. */
   keepSlowerThan: z.number().int().min(0).optional(),
   keepFailed: z.boolean().optional(),
-  /** -1 = no limit. */
+  /** -1 disables the limit. */
   spanLimits: z.strictObject({ attributeValueLengthLimit: z.number(), attributeCountLimit: z.number() }).optional(),
 });
 export type TracingContent = z.infer<typeof tracingContent>;

@@ -30,7 +30,7 @@ const trimAfterMs = 3000;
 export interface Sidecar extends Proxy {
   /** The port of a listener; null while the sidecar does not listen there. */
   portOf(side: SidecarSide): number | null;
-  /** The port of the emulated registry; null = it is off. */
+  /** The port of the emulated registry. Null if it is off. */
   readonly registryPort: number | null;
   /** Why it cannot serve yet, or null. */
   notReady(): string | null;

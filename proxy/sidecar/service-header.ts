@@ -5,7 +5,7 @@ import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
 const serviceHeader = 'x-mesh-rpc-service';
 const hostName = /^[\w.-]{1,253}$/;
 
-/** The header is removed: an application that passes on all headers would otherwise send its own calls astray. */
+/** The header is removed: an application that passes on all headers would otherwise send its own calls to the wrong service. */
 export function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
   return (exchange) => {
     const { head } = exchange;

@@ -24,7 +24,7 @@ export interface SpanFacts {
   readonly service: Service;
   readonly traceId: string;
   readonly spanId: string;
-  /** `` = none. */
+  /** Empty if there is none. */
   readonly parentId: string;
   readonly kind: 'server' | 'client' | 'internal';
   readonly name: string;

@@ -1,4 +1,4 @@
-// Reads what a Pod asks of its sidecar, from its label, its annotations and its ports.
+// Reads the settings of a Pod's sidecar from its label, its annotations and its ports.
 
 import { z } from 'zod';
 import { meshServiceLabel } from '#operator/resources/pod.ts';

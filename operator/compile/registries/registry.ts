@@ -12,7 +12,7 @@ import { reachOf } from '../tenancy/servers.ts';
 import { optionalText } from '../values.ts';
 import { admittedRegistries, mostRegistries } from './admitted.ts';
 
-/** The operator's namespace, or ``. */
+/** The operator's namespace, or ''. */
 export const registriesHome: InputKind<string> = { name: 'registries-home', level: 0, absent: '' };
 
 /** With `tenancy: strict`, only registries in the operator's namespace may lead into the cluster. */

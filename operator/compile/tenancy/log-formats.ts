@@ -6,7 +6,7 @@ import type { Origin } from '#proxy/contract/units.ts';
 import type { Reader } from '../graph.ts';
 import { tenancyInput } from './options.ts';
 
-/** `` stays the format of the proxy. */
+/** '' stays the format of the proxy. */
 export function tenantsFormat(read: Reader, { namespace }: Origin, format: string): string {
   return format !== '' && read.get(tenancyInput, '') === 'strict' ? markedTemplate(namespace, format) : format;
 }

@@ -19,7 +19,7 @@ export interface RegistryEndpoint {
   /** A name, or an address without brackets. */
   readonly host: string;
   readonly port: number;
-  /** Starts with a slash and does not end with one; `` if there is none. */
+  /** Starts with a slash and does not end with one; '' if there is none. */
   readonly path: string;
 }
 
