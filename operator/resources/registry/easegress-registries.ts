@@ -1,9 +1,8 @@
 // Easegress has a kind for each product, such as ConsulServiceRegistry. This translates them to a ServiceRegistry, with
 // the defaults of Easegress. Unknown fields and invalid values pass through, so that the schema reports them.
 
+import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { serviceRegistryKind } from './service-registry.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
 
 const translations: Readonly<Record<string, (fields: Mapping) => Mapping>> = {
   ConsulServiceRegistry: ({ address, scheme, datacenter, namespace, serviceTags, token, ...rest }) => ({
@@ -103,8 +102,4 @@ function withoutLogin(endpoints: unknown): Mapping {
 
 function unescape(text: string): string {
   return new URLSearchParams(`text=${text.replaceAll('+', '%2B').replaceAll('&', '%26')}`).get('text') ?? text;
-}
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
