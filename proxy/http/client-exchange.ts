@@ -238,7 +238,8 @@ export class ClientExchange implements Body, BodySink {
     if (slab.lent++ > 0) return;
     if (this.slabs === noSlabs) {
       this.slabs = [];
-      this.recycle = (data) => this.takeBack(data);
+      // An arrow function would be allocated in the old generation here.
+      this.recycle = this.takeBack.bind(this);
     }
     if (this.slabs.push(slab) > maxLentSlabs) this.slabs.shift();
   }

@@ -95,9 +95,14 @@ export class RequestRun {
     this.target = head.target;
     this.authority = head.authority;
     listener.port.requests.add();
-    exchange.onAbort = (cause) => this.ctx?.abort(cause);
-    exchange.onDone = (outcome) => this.done(outcome);
+    exchange.onAbort = this.onAbort;
+    exchange.onDone = this.onDone;
   }
+
+  // Fields, because V8 allocates a function that is written as `a.b = () => …` in the old generation. It would keep the
+  // whole request alive until the next full collection.
+  private readonly onAbort = (cause: ProxyError): void => this.ctx?.abort(cause);
+  private readonly onDone = (outcome: Outcome): void => this.done(outcome);
 
   /** Stores the result of the router for the record, also if the router refused the request. */
   noteRoute(match: RouteMatch<PipelineInstance>): void {

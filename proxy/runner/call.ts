@@ -50,11 +50,14 @@ export class Call {
     this.count = count;
     this.deadline = Date.now() + timeout;
     this.timer = setTimeout(expire, timeout, this);
-    exchange.onAbort = () => {
-      this.answered = true;
-      this.holder?.giveUp(this, false);
-    };
+    exchange.onAbort = this.onAbort;
   }
+
+  /** A field, for the reason in requests/request-run.ts. */
+  private readonly onAbort = (): void => {
+    this.answered = true;
+    this.holder?.giveUp(this, false);
+  };
 
   get requestId(): string {
     return this.exchange.head.headers.get('x-request-id') ?? '';
