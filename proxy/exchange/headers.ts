@@ -55,6 +55,13 @@ export class HeaderList {
     return found;
   }
 
+  /** All values of fields called `lower` as one list (RFC 9110 5.3); `` if there are none. */
+  joined(lower: string): string {
+    const first = this.indexOf(lower);
+    if (first === -1) return '';
+    return this.indexOf(lower, first + 1) === -1 ? (this.values[first] as string) : this.getAll(lower).join(', ');
+  }
+
   append(name: string, value: string): void {
     this.names.push(name);
     this.values.push(value);

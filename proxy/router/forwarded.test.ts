@@ -85,6 +85,16 @@ describe('what the gateway writes about a client', () => {
 });
 
 describe('of a trusted proxy', () => {
+  it.each([
+    [2, true],
+    [1, false],
+  ])('with %i of 2 fields validated, the result counts as validated: %s', (checked, isValid) => {
+    const headers = HeaderList.of(['Accept', '*/*'], ['X-Forwarded-For', '8.8.8.8']);
+    headers.checked = checked;
+    writeForwarded(headers, { ...proxy, requestId: 'abc' }, trusted);
+    expect(headers.checked).toBe(isValid ? headers.length : 1);
+  });
+
   it.each<[string, Fields, string[]]>([
     [
       'the fields are written when there are none',

@@ -39,12 +39,14 @@ function replace(headers: HeaderList, hop: Hop): void {
 
 /** Appends a trusted peer to the chain that it sent. */
 function addTo(headers: HeaderList, hop: Hop): void {
-  let stated = headers.getAll('forwarded').join(', ');
+  // All that is written here is made of the fields, the peer's address, and the validated host and ID.
+  const isValid = headers.checked === headers.length && ipVersion(hop.peer) !== 0;
+  let stated = headers.joined('forwarded');
   const elements = stated === '' ? [] : readForwarded(stated);
   // A malformed header is not extended.
   if (elements === null) stated = '';
   const client = headers.get('x-real-ip');
-  let chain = headers.getAll('x-forwarded-for').join(', ');
+  let chain = headers.joined('x-forwarded-for');
   if (chain === '' && elements !== null) chain = elements.map(({ address }) => address || 'unknown').join(', ');
   if (client !== undefined) {
     // Used only if the other headers are absent, as in realIp().
@@ -61,6 +63,7 @@ function addTo(headers: HeaderList, hop: Hop): void {
   if (hop.requestId !== '') headers.set('X-Request-Id', hop.requestId);
   const before = stated === '' ? elementsOf(chain) : stated;
   headers.set('Forwarded', before === '' ? element(hop) : `${before}, ${element(hop)}`);
+  if (isValid) headers.checked = headers.length;
 }
 
 /** Derived from the original request as the peer reports it. */

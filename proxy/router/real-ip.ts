@@ -18,8 +18,7 @@ export const noTrust: CidrSet = CidrSet.empty;
 export function realIp(head: { readonly headers: HeaderList }, peer: string, trusted: CidrSet): string {
   if (trusted.size === 0 || !trusted.has(peer)) return peer;
   const { headers } = head;
-  if (headers.has('x-forwarded-for'))
-    return nearestUntrusted(headers.getAll('x-forwarded-for').join(','), peer, trusted);
+  if (headers.has('x-forwarded-for')) return nearestUntrusted(headers.joined('x-forwarded-for'), peer, trusted);
   if (headers.has('forwarded')) {
     const elements = readForwarded(headers.getAll('forwarded').join(','));
     return (elements === null ? null : nearestElement(elements, trusted))?.address ?? peer;
