@@ -12,6 +12,7 @@ import path from 'node:path';
 import { build, type BuildOptions, type Metafile } from 'esbuild';
 import { buildPage } from '#operator/console/page-build.ts';
 import { filterModuleText } from '#proxy/filters/custom/load-module.ts';
+import { usedBuiltins, usedZod } from './bundle-imports.ts';
 
 const root = path.join(import.meta.dirname, '..');
 
@@ -43,6 +44,7 @@ const options = {
   banner: {
     js: `import { createRequire as requireAt } from 'node:module';\nconst require = requireAt(import.meta.url);`,
   },
+  plugins: [usedBuiltins, usedZod],
   logLevel: 'warning',
   metafile: true,
 } satisfies BuildOptions;

@@ -17,7 +17,7 @@ const nanosPerUnit: Readonly<Record<string, number>> = {
 /** Go's limit: 2^63 - 1 nanoseconds, about 292 years. */
 const maxNanos = 2 ** 63;
 
-const part = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/y;
+const part = /(\d+(?:\.\d*)?|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/y;
 
 /**
  * Milliseconds, or null when `text` is no Go duration. What is above zero but below one millisecond becomes 1,

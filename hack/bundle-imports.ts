@@ -1,0 +1,42 @@
+// Changes how the bundle imports two things, so that a process does not load what it never uses.
+
+import { readFile } from 'node:fs/promises';
+import { isBuiltin } from 'node:module';
+import type { Plugin } from 'esbuild';
+
+/**
+ * An `import` of a module of Node reads all its exports, also those that Node loads on demand: `node:http` then loads the
+ * whole of `fetch` for its WebSocket class, and `node:tls` copies the root certificates. Here each name is read only if
+ * the program uses it.
+ */
+export const usedBuiltins: Plugin = {
+  name: 'used-builtins',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^(node:)?[a-z_][\w/]*$/ }, ({ path, kind }) =>
+      kind === 'import-statement' && isBuiltin(path)
+        ? { path: path.replace(/^(node:)?/, 'node:'), namespace: 'builtin', sideEffects: false }
+        : undefined,
+    );
+    bundler.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => {
+      const names = Object.keys(process.getBuiltinModule(path) ?? {}).filter((name) => /^[a-z]\w*$/i.test(name));
+      const lines = [
+        `const builtin = process.getBuiltinModule('${path}');`,
+        'const read = (name) => builtin[name];',
+        'export default builtin;',
+        ...names.map((name) => `const _${name} = /* @__PURE__ */ read('${name}'); export { _${name} as ${name} };`),
+      ];
+      return { contents: lines.join('\n') };
+    });
+  },
+};
+
+/** esbuild keeps all of `{ z }`, with the messages of every language. Of `* as z` it keeps what is used. */
+export const usedZod: Plugin = {
+  name: 'used-zod',
+  setup(bundler) {
+    bundler.onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf8')).replace(/^import \{ z \} from 'zod';/m, "import * as z from 'zod';"),
+      loader: 'ts',
+    }));
+  },
+};
