@@ -33,3 +33,38 @@ export function keepHeapsSmall(): void {
     setFlagsFromString(`--memory-reducer-delay-ms=${calmMs}`);
   }
 }
+
+/** CPU time per second that counts as idle, and how much more than that may add up; in milliseconds. */
+const idleCpuMs = 20;
+const patienceCpuMs = 1000;
+
+/**
+ * Suspends V8's optimising compilers, for a process that may never be busy. They would otherwise compile the module loader
+ * and the constructors of schemas, which costs 8 MB of resident memory. Call the result when the modules are loaded: the
+ * compilers then resume for good once it has worked for a second.
+ */
+export function optimiseWhenBusy(set = setFlagsFromString, cpuMs = usedCpuMs): () => void {
+  // Unlike `--maglev` and `--turbofan`, the filters cannot enable a compiler that the user or the platform has disabled.
+  const admit = (functions: string): void => {
+    set(`--maglev-filter=${functions}`);
+    set(`--turbo-filter=${functions}`);
+  };
+  admit('-*');
+  return () => {
+    let before = cpuMs();
+    let busyMs = 0;
+    const watch = setInterval(() => {
+      const now = cpuMs();
+      busyMs = Math.max(0, busyMs + now - before - idleCpuMs);
+      before = now;
+      if (busyMs < patienceCpuMs) return;
+      clearInterval(watch);
+      admit('*');
+    }, 1000).unref();
+  };
+}
+
+function usedCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
