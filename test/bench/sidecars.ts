@@ -12,6 +12,7 @@ import { callPort } from '#test/support/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { parseWrk, type LoadResult } from './load.ts';
 import { startOrigin } from './origin.ts';
+import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
 
 export type Line = readonly [title: string, bar: string, value: string, passed: boolean];
@@ -57,31 +58,71 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
   const largestMb = (): number => Math.max(...sidecars.map(({ pid }) => residentMb(pid)));
   const idleMb = largestMb();
 
-  const cpu = (): number => sidecars.reduce((sum, { pid }) => sum + cpuMicros(pid), 0);
-  const [added, micros]: [number[], number[]] = [[], []];
-  let failed = 0;
-  await wrk(outgoing, 64, 2 * seconds);
+  await using nginx = await startNginxHops(dir, origin.port);
+  const ours: Hops = { port: outgoing, pids: sidecars.map(({ pid }) => pid) };
+  const cold = await warmUp(ours);
+  await wrk(nginx.port, 64, 1);
+  const [our, their]: [Round[], Round[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
-    const [direct, single] = [await wrk(origin.port, 1, seconds), await wrk(outgoing, 1, seconds)];
-    const before = cpu();
-    const loaded = await wrk(outgoing, 64, seconds);
-    micros.push((cpu() - before) / loaded.requests);
-    added.push(single.p50Ms - direct.p50Ms);
-    for (const { unexpected, socketErrors } of [single, loaded]) failed += unexpected + socketErrors;
+    const direct = await wrk(origin.port, 1, seconds);
+    their.push(await measureRound(nginx, direct, seconds));
+    our.push(await measureRound(ours, direct, seconds));
   }
-  const [p50, perCall] = [median(added), median(micros)];
+  const loadedMb = largestMb();
+  await sleep(15_000);
+  const failed = [...our, ...their].reduce((sum, round) => sum + round.failed, 0);
+  const [p50, perCall] = [medianOf(our, 'addedMs'), medianOf(our, 'micros')];
   return tableOf(`${rounds} rounds of ${seconds} s`, [
     ['added at p50, one connection', '≤ 0.4 ms', `${p50.toFixed(2)} ms`, p50 <= 0.4 * factor],
+    ['the same for two nginx', '', `${medianOf(their, 'addedMs').toFixed(2)} ms`, true],
     [
       'CPU of both sidecars for a call, 64 connections',
       '≤ 120 µs',
       `${perCall.toFixed(0)} µs`,
       perCall <= 120 * factor,
     ],
+    ['the same for two nginx', '', `${medianOf(their, 'micros').toFixed(0)} µs`, true],
+    ['the same for the sidecars during the warm-up', '', `${cold.toFixed(0)} µs`, true],
     ['resident memory of an idle sidecar', '≤ 80 MB', `${idleMb.toFixed(1)} MB`, idleMb <= 80],
-    ['resident memory right after the load', '', `${largestMb().toFixed(0)} MB`, true],
+    ['resident memory right after the load', '', `${loadedMb.toFixed(0)} MB`, true],
+    ['resident memory 15 s later', '', `${largestMb().toFixed(0)} MB`, true],
     ['failed calls', '0', String(failed), failed === 0],
   ]);
+}
+
+/** V8 optimises a function after a number of calls, so a slower machine needs a longer warm-up. */
+const warmUpCalls = 50_000;
+const longestWarmUpSeconds = 60;
+
+/** Returns the CPU per call in microseconds. */
+async function warmUp(hops: Hops): Promise<number> {
+  const before = cpuOf(hops);
+  let calls = 0;
+  for (let spent = 0; calls < warmUpCalls && spent < longestWarmUpSeconds; spent += 2) {
+    calls += (await wrk(hops.port, 64, 2)).requests;
+  }
+  return (cpuOf(hops) - before) / calls;
+}
+
+interface Round {
+  readonly addedMs: number;
+  readonly micros: number;
+  readonly failed: number;
+}
+
+async function measureRound(hops: Hops, direct: LoadResult, seconds: number): Promise<Round> {
+  const single = await wrk(hops.port, 1, seconds);
+  const before = cpuOf(hops);
+  const loaded = await wrk(hops.port, 64, seconds);
+  return {
+    addedMs: single.p50Ms - direct.p50Ms,
+    micros: (cpuOf(hops) - before) / loaded.requests,
+    failed: single.unexpected + single.socketErrors + loaded.unexpected + loaded.socketErrors,
+  };
+}
+
+function cpuOf({ pids }: Hops): number {
+  return pids.reduce((sum, pid) => sum + cpuMicros(pid), 0);
 }
 
 export function writeMesh({ manifests }: Fleet, services: readonly object[]): void {
@@ -112,6 +153,6 @@ async function wrk(port: number, connections: number, seconds: number): Promise<
   return parseWrk(stdout);
 }
 
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
+function medianOf(rounds: readonly Round[], figure: keyof Round): number {
+  return rounds.map((round) => round[figure]).toSorted((a, b) => a - b)[Math.floor(rounds.length / 2)] ?? Number.NaN;
 }
