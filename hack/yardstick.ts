@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { filters } from '#proxy/filters/index.ts';
+import { filterKinds } from '#proxy/filters/index.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 
 interface Source {
@@ -21,7 +21,7 @@ const product = all.filter((source) => /^(operator|proxy)\//.test(source.file) &
 const golden = tracked.filter((file) => file.startsWith('operator/compile/testdata/')).map(read);
 
 /** The name of a filter kind as a string literal. */
-const kindAsText = new RegExp(`'(${[...filters.keys()].join('|')})'`);
+const kindAsText = new RegExp(`'(${filterKinds.join('|')})'`);
 /** This file contains the patterns that it searches for. */
 const others = all.filter(({ file }) => file !== 'hack/yardstick.ts');
 /** Adapters translate other dialects into filters, so they have to name kinds. */
@@ -69,7 +69,7 @@ row('function lines, median / p90 / max', functionLengths());
 row('4 comment share', `${percent(product.flatMap(({ lines }) => lines))} % (10 to 25)`);
 row('5 golden cases, lines', `${new Set(golden.map(({ file }) => path.dirname(file))).size}, ${count(golden)}`);
 for (const [question, file, title] of shownByTests) row(question, shown(file, title));
-row('15 filters with schema / with code', `${filterSchemas.size} / ${filters.size}`);
+row('15 filters with schema / with code', `${filterSchemas.size} / ${filterKinds.length}`);
 row('15 kinds that the reference lacks', list(undocumented()));
 row('19 boundaries with a fixture', String(fixtures()));
 row(

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { operatorName } from '#proxy/contract/messages.ts';
-import { filters } from '#proxy/filters/index.ts';
+import { filterKinds } from '#proxy/filters/index.ts';
 import { unitKinds } from '#proxy/contract/units.ts';
 import { IdentityKeeper, type KeeperOptions } from '#proxy/identity/identity-keeper.ts';
 import { startAdmin, type Admin } from '#proxy/process/admin.ts';
@@ -222,7 +222,7 @@ function sourceOf(settings: ProxySettings, log: Log, { readCa, headers }: Identi
 }
 
 function proxySelf(name: string): ProxySelf {
-  return { name, build, unitKinds: Object.keys(unitKinds), filterKinds: [...filters.keys()] };
+  return { name, build, unitKinds: Object.keys(unitKinds), filterKinds: [...filterKinds] };
 }
 
 function endProcess(log: Log): (error: Error) => void {

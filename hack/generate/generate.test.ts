@@ -3,7 +3,8 @@ import path from 'node:path';
 import { load } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { filters } from '#proxy/filters/index.ts';
+import { filters } from '#test/support/all-filters.ts';
+import { filterKinds, filterMetrics } from '#proxy/filters/index.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { walkFields } from '#proxy/primitives/shape.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
@@ -61,8 +62,9 @@ describe('the filter folders, lists, documents and samples', () => {
   });
 
   it('agree on what runs', () => {
-    expect([...filters.keys()].toSorted()).toEqual(active.map((schema) => schema.kind).toSorted());
+    expect(filterKinds.toSorted()).toEqual(active.map((schema) => schema.kind).toSorted());
     for (const schema of active) expect(filters.get(schema.kind)?.schema, schema.kind).toBe(schema.expandsTo ?? schema);
+    for (const [kind, { schema }] of filters) expect(filterMetrics.get(kind), kind).toBe(schema.metrics);
   });
 
   it.each(active.map((schema) => schema.kind))('hold schema, filter, tests and README of %s', async (kind) => {

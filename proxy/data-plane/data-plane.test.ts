@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Rejection, WireUnit } from '#proxy/contract/messages.ts';
-import { filters } from '#proxy/filters/index.ts';
 import type { Deferred, FilterDefinition, FilterInstance } from '#proxy/pipeline/filter.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
@@ -11,6 +10,7 @@ import { logTo } from '#proxy/process/log.ts';
 import { SeriesPages, pageBytes } from '#proxy/process/series.ts';
 import { allowAll } from '#proxy/primitives/connect-policy.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
+import { filters } from '#test/support/all-filters.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { pipelineText, scriptedFilter, type Life, type Script } from '#test/support/pipeline-kit.ts';
 import { listenerUnit, ownerUnit, ruleUnit } from '#test/support/units.ts';
@@ -32,6 +32,8 @@ class World {
   readonly scripts: Record<string, Script> = {};
   /** Builds filters of the kind `Slow`. */
   slow: (name: string) => Promise<FilterInstance> = () => Promise.reject(new Error('not stated'));
+  /** Resolves with the errors of kinds that cannot be loaded. */
+  loading = (): Promise<ReadonlyMap<string, unknown>> => Promise.resolve(new Map());
   readonly plane: ServingPlane;
   readonly port: number;
   private version = 0;
@@ -45,13 +47,23 @@ class World {
       schema: { ...script.schema, kind: 'Slow' },
       create: (...[, scope]: CreateArguments) => this.slow(scope.name),
     };
-    const definitions = new Map<string, FilterDefinition>([...filters, ['Script', script], ['Slow', slow]]);
+    const definitions = new Map<string, FilterDefinition>([
+      ['Script', script],
+      ['Slow', slow],
+    ]);
     const log = logTo((_level, _fields, message) => this.lines.push(message));
     const series = new SeriesPages(new SharedArrayBuffer(pageBytes));
     this.plane = createDataPlane({
       log,
       series,
       upstream: { now, timer, random: () => 0, connectPolicy: allowAll },
+      loadFilters: async (kinds) => {
+        const failures = await this.loading();
+        for (const [kind, definition] of filters) {
+          if (kinds.includes(kind) && !failures.has(kind)) definitions.set(kind, definition);
+        }
+        return failures;
+      },
       pipeline: {
         filters: definitions,
         now,
@@ -136,6 +148,26 @@ function scripted(name: string, version?: number): WireUnit {
 function newer(unit: WireUnit): WireUnit {
   return { ...unit, content: { ...(unit.content as object), fieldOfTomorrow: true } };
 }
+
+describe('a kind of filter that is not loaded yet', () => {
+  it('rejects only the pipelines that use it if loading fails', async () => {
+    world.loading = () => Promise.resolve(new Map([['Mock', new Error('EMFILE')]]));
+    const rejected = await world.apply([mockPipeline('pipeline/a', 'one'), scripted('b')]);
+    expect(rejected.map(({ unit, diagnostics: [first] }) => [unit, first?.message])).toEqual([
+      ['pipeline/a', 'cannot load the code of filter kind Mock: Error: EMFILE; restart the proxy'],
+    ]);
+  });
+
+  it('builds nothing for a change that was aborted meanwhile', async () => {
+    const { promise, resolve } = Promise.withResolvers<ReadonlyMap<string, unknown>>();
+    world.loading = () => promise;
+    const preparing = world.prepare([mockPipeline('pipeline/a', 'one'), scripted('b')]);
+    world.plane.abort();
+    resolve(new Map());
+    expect(await preparing).toEqual([]);
+    expect(world.life).toEqual([]);
+  });
+});
 
 describe('units that are not understood', () => {
   it('are rejected with the place of what is unknown', async () => {

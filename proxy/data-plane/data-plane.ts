@@ -45,6 +45,8 @@ export interface PlaneKit {
   readonly series: SeriesPages;
   readonly upstream: UpstreamKit;
   readonly pipeline: Omit<PipelineKit, 'previous' | 'upstream' | 'value'>;
+  /** Adds kinds to `pipeline.filters`, and returns the errors by kind. */
+  readonly loadFilters: (kinds: readonly string[]) => Promise<ReadonlyMap<string, unknown>>;
   readonly port: PortKit;
   /** Absent = this is the only data thread. */
   readonly group?: ThreadGroupFacts | undefined;
@@ -245,9 +247,14 @@ class ThreadPlane implements ServingPlane {
 
   /** Slow builds run concurrently. */
   private async preparePipelines(change: Preparing): Promise<void> {
+    const units = ofKind(change, 'pipeline');
+    const missing = units.flatMap(kindsOf).filter((kind) => !this.kit.pipeline.filters.has(kind));
+    const failures = missing.length === 0 ? null : await this.kit.loadFilters(missing);
+    if (this.preparing !== change) return;
     const late: Promise<void>[] = [];
-    for (const unit of ofKind(change, 'pipeline')) {
+    for (const unit of units) {
       attempt(change, unit, () => {
+        if (failures !== null) checkLoaded(unit, failures);
         const staged = this.pipelines.prepare(unit);
         if (staged instanceof Promise) late.push(this.stageLater(change, unit, staged));
         else change.staged.set(unit.name, staged);
@@ -334,6 +341,16 @@ class ThreadPlane implements ServingPlane {
     }
     for (const [name, slot] of Object.entries(step.series)) this.kit.series.assign(texts.shared(name), slot);
   }
+}
+
+function kindsOf({ content }: Unit<'pipeline'>): string[] {
+  return content.filters.map(({ kind }) => kind);
+}
+
+function checkLoaded(unit: Unit<'pipeline'>, failures: ReadonlyMap<string, unknown>): void {
+  const kind = kindsOf(unit).find((each) => failures.has(each));
+  if (kind === undefined) return;
+  throw new Error(`cannot load the code of filter kind ${kind}: ${String(failures.get(kind))}; restart the proxy`);
 }
 
 /** Shares the long-lived strings of a unit. Leaves fields without a schema unchanged. */

@@ -7,7 +7,7 @@ import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-ev
 import type { CacheMemory } from '#proxy/cache/memory.ts';
 import { CacheStore } from '#proxy/cache/store.ts';
 import { openFigures } from '#proxy/figures/open-figures.ts';
-import { filters } from '#proxy/filters/index.ts';
+import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
@@ -176,8 +176,9 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       onFailures: (failures) => answer({ type: 'failures', failures }),
       onStalled: () => addOne(series.thread, threadCell.stalledAnswers),
     },
+    loadFilters,
     pipeline: {
-      filters,
+      filters: loadedFilters,
       cache,
       now: processNow,
       random: Math.random,

@@ -1,89 +1,76 @@
 // The filters that the runtime can build. Beside schemas.ts the only list of kinds.
+//
+// A thread loads a kind when a pipeline first names it, because most proxies use few kinds and every thread has its own
+// copy of their code and schemas.
 
+import type { FilterMetrics } from '#proxy/contract/filter-schema.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
-import { bandwidthLimiter } from './bandwidth-limiter/filter.ts';
-import { bodyReplacer } from './body-replacer/filter.ts';
-import { cache } from './cache/filter.ts';
-import { certExtractor } from './cert-extractor/filter.ts';
-import { connectControl } from './connect-control/filter.ts';
-import { corsAdaptor } from './cors-adaptor/filter.ts';
-import { custom } from './custom/filter.ts';
-import { dataBuilder } from './data-builder/filter.ts';
-import { fallback } from './fallback/filter.ts';
-import { fileServer } from './file-server/filter.ts';
-import { forwardAuth } from './forward-auth/filter.ts';
-import { functionFilter } from './function/filter.ts';
-import { grpcProxy } from './grpc-proxy/filter.ts';
-import { headerLookup } from './header-lookup/filter.ts';
-import { headerToJson } from './header-to-json/filter.ts';
-import { kafkaMqtt } from './kafka-mqtt/filter.ts';
-import { kafka } from './kafka/filter.ts';
-import { meshAdaptor } from './mesh-adaptor/filter.ts';
-import { mirror } from './mirror/filter.ts';
-import { mock } from './mock/filter.ts';
-import { mqttClientAuth } from './mqtt-client-auth/filter.ts';
-import { oidcAdaptor } from './oidc-adaptor/filter.ts';
-import { opaFilter } from './opa-filter/filter.ts';
-import { proxy } from './proxy/filter.ts';
-import { rateLimiter } from './rate-limiter/filter.ts';
-import { redirectorV2 } from './redirector-v2/filter.ts';
-import { redirector } from './redirector/filter.ts';
-import { remoteFilter } from './remote-filter/filter.ts';
-import { requestAdaptor } from './request-adaptor/filter.ts';
-import { requestBuilder } from './request-builder/filter.ts';
-import { responseAdaptor } from './response-adaptor/filter.ts';
-import { responseBuilder } from './response-builder/filter.ts';
-import { resultBuilder } from './result-builder/filter.ts';
-import { rewriter } from './rewriter/filter.ts';
-import { simpleHttpProxy } from './simple-http-proxy/filter.ts';
-import { topicMapper } from './topic-mapper/filter.ts';
-import { validator } from './validator/filter.ts';
-import { wasmHost } from './wasm-host/filter.ts';
-import { webSocketProxy } from './web-socket-proxy/filter.ts';
+import { functionMetrics } from './function/metrics.ts';
 
-const definitions: readonly FilterDefinition[] = [
-  bandwidthLimiter,
-  cache,
-  certExtractor,
-  connectControl,
-  corsAdaptor,
-  custom,
-  dataBuilder,
-  fallback,
-  fileServer,
-  forwardAuth,
-  functionFilter,
-  grpcProxy,
-  headerLookup,
-  headerToJson,
-  kafka,
-  kafkaMqtt,
-  meshAdaptor,
-  mirror,
-  mock,
-  mqttClientAuth,
-  oidcAdaptor,
-  opaFilter,
-  proxy,
-  rateLimiter,
-  redirector,
-  redirectorV2,
-  remoteFilter,
-  requestAdaptor,
-  requestBuilder,
-  responseAdaptor,
-  responseBuilder,
-  resultBuilder,
-  rewriter,
-  bodyReplacer,
-  simpleHttpProxy,
-  topicMapper,
-  validator,
-  wasmHost,
-  webSocketProxy,
-];
+const loaders: Readonly<Record<string, () => Promise<FilterDefinition>>> = {
+  BandwidthLimiter: async () => (await import('./bandwidth-limiter/filter.ts')).bandwidthLimiter,
+  BodyReplacer: async () => (await import('./body-replacer/filter.ts')).bodyReplacer,
+  Cache: async () => (await import('./cache/filter.ts')).cache,
+  CertExtractor: async () => (await import('./cert-extractor/filter.ts')).certExtractor,
+  ConnectControl: async () => (await import('./connect-control/filter.ts')).connectControl,
+  CORSAdaptor: async () => (await import('./cors-adaptor/filter.ts')).corsAdaptor,
+  Custom: async () => (await import('./custom/filter.ts')).custom,
+  DataBuilder: async () => (await import('./data-builder/filter.ts')).dataBuilder,
+  Fallback: async () => (await import('./fallback/filter.ts')).fallback,
+  FileServer: async () => (await import('./file-server/filter.ts')).fileServer,
+  ForwardAuth: async () => (await import('./forward-auth/filter.ts')).forwardAuth,
+  Function: async () => (await import('./function/filter.ts')).functionFilter,
+  GRPCProxy: async () => (await import('./grpc-proxy/filter.ts')).grpcProxy,
+  HeaderLookup: async () => (await import('./header-lookup/filter.ts')).headerLookup,
+  HeaderToJSON: async () => (await import('./header-to-json/filter.ts')).headerToJson,
+  KafkaMQTT: async () => (await import('./kafka-mqtt/filter.ts')).kafkaMqtt,
+  Kafka: async () => (await import('./kafka/filter.ts')).kafka,
+  MeshAdaptor: async () => (await import('./mesh-adaptor/filter.ts')).meshAdaptor,
+  Mirror: async () => (await import('./mirror/filter.ts')).mirror,
+  Mock: async () => (await import('./mock/filter.ts')).mock,
+  MQTTClientAuth: async () => (await import('./mqtt-client-auth/filter.ts')).mqttClientAuth,
+  OIDCAdaptor: async () => (await import('./oidc-adaptor/filter.ts')).oidcAdaptor,
+  OPAFilter: async () => (await import('./opa-filter/filter.ts')).opaFilter,
+  Proxy: async () => (await import('./proxy/filter.ts')).proxy,
+  RateLimiter: async () => (await import('./rate-limiter/filter.ts')).rateLimiter,
+  RedirectorV2: async () => (await import('./redirector-v2/filter.ts')).redirectorV2,
+  Redirector: async () => (await import('./redirector/filter.ts')).redirector,
+  RemoteFilter: async () => (await import('./remote-filter/filter.ts')).remoteFilter,
+  RequestAdaptor: async () => (await import('./request-adaptor/filter.ts')).requestAdaptor,
+  RequestBuilder: async () => (await import('./request-builder/filter.ts')).requestBuilder,
+  ResponseAdaptor: async () => (await import('./response-adaptor/filter.ts')).responseAdaptor,
+  ResponseBuilder: async () => (await import('./response-builder/filter.ts')).responseBuilder,
+  ResultBuilder: async () => (await import('./result-builder/filter.ts')).resultBuilder,
+  Rewriter: async () => (await import('./rewriter/filter.ts')).rewriter,
+  SimpleHTTPProxy: async () => (await import('./simple-http-proxy/filter.ts')).simpleHttpProxy,
+  TopicMapper: async () => (await import('./topic-mapper/filter.ts')).topicMapper,
+  Validator: async () => (await import('./validator/filter.ts')).validator,
+  WasmHost: async () => (await import('./wasm-host/filter.ts')).wasmHost,
+  WebSocketProxy: async () => (await import('./web-socket-proxy/filter.ts')).webSocketProxy,
+};
 
-/** By kind. */
-export const filters: ReadonlyMap<string, FilterDefinition> = new Map(
-  definitions.map((definition) => [definition.schema.kind, definition]),
-);
+export const filterKinds: readonly string[] = Object.keys(loaders);
+
+/** The `metrics` of schemas, by kind. /metrics has their families before the kind is loaded. */
+export const filterMetrics: ReadonlyMap<string, FilterMetrics> = new Map([['Function', functionMetrics]]);
+
+const loaded = new Map<string, FilterDefinition>();
+
+/** The kinds that this thread has loaded. */
+export const loadedFilters: ReadonlyMap<string, FilterDefinition> = loaded;
+
+/** Adds kinds to `loadedFilters`, and skips unknown ones. Returns the errors of those that could not be loaded. */
+export async function loadFilters(kinds: Iterable<string>): Promise<ReadonlyMap<string, unknown>> {
+  const failures = new Map<string, unknown>();
+  const wanted = new Set(kinds);
+  await Promise.all(
+    Object.entries(loaders).map(async ([kind, load]) => {
+      try {
+        if (wanted.has(kind) && !loaded.has(kind)) loaded.set(kind, await load());
+      } catch (error) {
+        failures.set(kind, error);
+      }
+    }),
+  );
+  return failures;
+}

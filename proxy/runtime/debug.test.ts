@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { loadFilters } from '#proxy/filters/index.ts';
 import { pipelineUnit, upstreamUnit } from '#test/support/units.ts';
 import { wire } from '#test/support/wire-units.ts';
 import { redactUnit } from './debug.ts';
@@ -22,7 +23,8 @@ describe('units on a debug page', () => {
     expect(shown).toContain('"kind":"Unknown"');
   });
 
-  it('show no hash by which a password could be guessed', () => {
+  it('show no hash by which a password could be guessed', async () => {
+    await loadFilters(['Mock']);
     const hashOf = (values?: Record<string, string>): string => {
       const filter = { name: 'x', kind: 'Mock', spec: {}, upstreams: {}, ...(values && { values }) };
       return redactUnit(wire(pipelineUnit('pipeline/a', [], { filters: [filter] }))).hash;

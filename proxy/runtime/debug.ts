@@ -5,7 +5,7 @@ import { unitsOnPath } from '#proxy/contract/explanation.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { pipelineContent, unitKinds } from '#proxy/contract/units.ts';
 import { explainRequest } from '#proxy/data-plane/explain.ts';
-import { filters } from '#proxy/filters/index.ts';
+import { loadedFilters } from '#proxy/filters/index.ts';
 import { redact, redactedText, shownHash } from '#proxy/primitives/redact.ts';
 import type { StreamStatus } from '#proxy/sources/source.ts';
 import { measure } from '#proxy/threads/measure.ts';
@@ -106,7 +106,7 @@ function redactFilters(content: unknown): unknown {
   return {
     ...parsed.data,
     filters: parsed.data.filters.map((filter) => {
-      const schema = filters.get(filter.kind)?.schema.spec;
+      const schema = loadedFilters.get(filter.kind)?.schema.spec;
       return { ...filter, spec: schema === undefined ? redactedText : redact(schema, filter.spec) };
     }),
   };

@@ -3,22 +3,17 @@
 import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import { countingFields, upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
-import { filters } from '#proxy/filters/index.ts';
+import { filterMetrics, loadedFilters, loadFilters } from '#proxy/filters/index.ts';
 import { labelText } from '#proxy/process/exposition.ts';
 import type { Family, SeriesTable } from '#proxy/process/series-table.ts';
 import type { EventFamily, SeriesFamily } from '#proxy/process/series-text.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 
-const families = new Map<string, EventFamily>(
-  [...filters].flatMap(([kind, { schema }]) =>
-    schema.events === undefined && schema.runsModule !== true ? [] : [[kind, { events: schema.events ?? [] }]],
-  ),
-);
+/** Of the kinds in use. The table tells families apart by identity. */
+const families = new Map<string, EventFamily>();
 
 const meterFamilies = new Map<string, SeriesFamily>(
-  [...filters].flatMap(([kind, { schema }]) =>
-    schema.metrics === undefined ? [] : [[kind, { ...schema.metrics, bytes: false }]],
-  ),
+  [...filterMetrics].map(([kind, metrics]) => [kind, { ...metrics, bytes: false }]),
 );
 
 /** The families of filter kinds that have `metrics`. */
@@ -36,6 +31,11 @@ export class FilterEvents {
   constructor(table: SeriesTable, more?: (unit: WireUnit) => readonly Counters[]) {
     this.table = table;
     this.countersOf = more === undefined ? countersOf : (unit) => [...countersOf(unit), ...more(unit)];
+  }
+
+  /** Loads the schemas that `assign` needs. The data threads report a kind that cannot be loaded. */
+  async load(units: readonly WireUnit[]): Promise<void> {
+    await loadFilters(units.flatMap((unit) => filtersOf(unit).map(({ kind = '' }) => kind)));
   }
 
   /** Name → slot, for the threads. */
@@ -105,23 +105,28 @@ function countersOf(unit: WireUnit): readonly Counters[] {
       },
     ];
   }
-  if (!Array.isArray(content['filters'])) return none;
-  return (content['filters'] as readonly StatedFilter[]).flatMap(
-    ({ name = '', kind = '', spec }): readonly Counters[] => {
-      const metered = meterFamilies.get(kind);
-      if (metered !== undefined) {
-        const label = `${unit.origins[0]?.namespace ?? unit.name}/${String(spec?.[metered.label])}`;
-        return [{ series: meterSeries(kind, label), family: metered, labels: label }];
-      }
-      const family = families.get(kind);
-      if (family === undefined || filters.get(kind)?.schema.counts?.(spec ?? {}) === false) return none;
-      return [
-        {
-          series: eventSeries(unit.name, name, kind),
-          family,
-          labels: labelText({ pipeline: labelOf(unit), filter: name, kind }),
-        },
-      ];
-    },
-  );
+  return filtersOf(unit).flatMap(({ name = '', kind = '', spec }): readonly Counters[] => {
+    const metered = meterFamilies.get(kind);
+    if (metered !== undefined) {
+      const label = `${unit.origins[0]?.namespace ?? unit.name}/${String(spec?.[metered.label])}`;
+      return [{ series: meterSeries(kind, label), family: metered, labels: label }];
+    }
+    const schema = loadedFilters.get(kind)?.schema;
+    if (schema === undefined || (schema.events === undefined && schema.runsModule !== true)) return none;
+    if (schema.counts?.(spec ?? {}) === false) return none;
+    const family = families.get(kind) ?? { events: schema.events ?? [] };
+    families.set(kind, family);
+    return [
+      {
+        series: eventSeries(unit.name, name, kind),
+        family,
+        labels: labelText({ pipeline: labelOf(unit), filter: name, kind }),
+      },
+    ];
+  });
+}
+
+function filtersOf({ kind, content }: WireUnit): readonly StatedFilter[] {
+  const { filters } = (content ?? {}) as Readonly<Record<string, unknown>>;
+  return kind === 'pipeline' && Array.isArray(filters) ? (filters as readonly StatedFilter[]) : [];
 }

@@ -51,7 +51,7 @@ export async function planChange(change: UnitChange, kit: PlanKit): Promise<Plan
   }
   const refused = new Map(rejected.map((rejection) => [rejection.unit, rejection]));
   const offered = { ...change, upserts: acceptedOf(change.upserts, refused) };
-  const resolved = await resolveNames(offered.upserts, kit);
+  const [resolved] = await Promise.all([resolveNames(offered.upserts, kit), kit.events.load(offered.upserts)]);
   const series = { ...assignSeries(offered.upserts, kit.series), ...kit.events.assign(offered.upserts) };
   return {
     change,

@@ -2,7 +2,7 @@
 // add. Filters say what people write; of ten, three differ from route to route.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { filters } from '#proxy/filters/index.ts';
+import { filters } from '#test/support/all-filters.ts';
 import { buildPipeline, type PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { HostTable } from '#proxy/router/host-table.ts';
 import { compileOwner } from '#proxy/router/owner.ts';

@@ -8,7 +8,7 @@ import { noNginxClass } from '#operator/nginx/options.ts';
 import { pipelineOf } from '#operator/nginx/pipeline.ts';
 import { translate } from '#operator/nginx/translate.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { filters } from '#proxy/filters/index.ts';
+import { filters } from '#test/support/all-filters.ts';
 import { FilterTemplate } from '#proxy/filters/template-run.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { buildPipeline, preparePipeline } from '#proxy/pipeline/pipeline.ts';

@@ -1,6 +1,6 @@
 // Runs MQTT packets through a real pipeline, as the broker does.
 
-import { filters as definitions } from '#proxy/filters/index.ts';
+import { filters as definitions } from './all-filters.ts';
 import type { Client, PacketHooks, Publication } from '#proxy/mqtt/broker-types.ts';
 import { packetHooks } from '#proxy/mqtt/packet-pipelines.ts';
 import { preparePipeline } from '#proxy/pipeline/pipeline.ts';
