@@ -32,7 +32,7 @@ import { registerBrokerMetrics } from '#proxy/runtime/broker-metrics.ts';
 import { answerAboutBrokers } from '#proxy/runtime/broker-questions.ts';
 import { manageCache } from '#proxy/runtime/cache.ts';
 import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
-import type { RequestHooks } from '#proxy/data-plane/thread.ts';
+import type { RequestHooks } from '#proxy/data-plane/thread-settings.ts';
 import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
 import { accessLogSettings } from '#proxy/records/access-log-settings.ts';

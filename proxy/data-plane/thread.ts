@@ -11,7 +11,6 @@ import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
-import type { ConnectionLimits } from '#proxy/http/limits.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
@@ -29,32 +28,22 @@ import { Outbound } from '#proxy/upstream/outbound.ts';
 import { brokerAnswers } from './broker-answers.ts';
 import { BrokerReader } from './broker-figures.ts';
 import { createDataPlane } from './data-plane.ts';
-import { type AccessLogStart, openAccessLog } from './open-access-log.ts';
+import { openAccessLog } from './open-access-log.ts';
 import { createObserver } from '#proxy/records/observer.ts';
 import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
 import { easegressCounter } from '#proxy/records/easegress-counts.ts';
 import { RequestKeeper } from '#proxy/sample/request-keeper.ts';
-import type { RequestObserver } from '#proxy/records/record.ts';
-import type { AroundHandler } from './ports.ts';
 import { PortTls } from './port-tls.ts';
-import type { DescribeFailure } from '#proxy/requests/listener-runtime.ts';
+import type { ThreadSettings } from './thread-settings.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/threads/thread-host.ts';
 import type { FromThread } from '#proxy/threads/thread-messages.ts';
-import type { ProxyTracing } from '#proxy/contract/tracing.ts';
 import { countSpans } from '#proxy/tracing/span-metrics.ts';
 import { Tracing } from '#proxy/tracing/tracing.ts';
 
-/** Functions cannot be copied to a worker, so these need `threads: 0`. */
-export interface RequestHooks {
-  readonly around: AroundHandler;
-  readonly failuresOf: (listener: string) => DescribeFailure;
-  readonly observer: RequestObserver;
-}
-
 /** Start options. Copied to the worker, except for shared memory. */
-export interface ThreadStart extends AccessLogStart {
+export interface ThreadStart extends ThreadSettings {
   readonly index: number;
   /** Number of data threads. Default: 1. */
   readonly count?: number;
@@ -62,37 +51,10 @@ export interface ThreadStart extends AccessLogStart {
   readonly groupId?: string;
   /** False if threads cannot share a port. */
   readonly reusePort: boolean;
-  readonly trustedPeers: readonly string[];
-  readonly requestIds?: boolean;
-  readonly tracing?: ProxyTracing;
-  readonly proxyProtocolFrom?: readonly string[];
-  /** 0 means unlimited. */
-  readonly maxConnectionsPerAddress?: number;
   /** Memory budget of the thread for clients and buffered bodies, in bytes. */
   readonly memoryBudget?: number;
-  /** Share of the budget per client address, in percent. */
-  readonly memoryShare?: number;
-  /** Idle timeout while streaming a response, in milliseconds; 0 disables it. */
-  readonly upstreamIdle?: number;
-  /** Idle timeout before the response head once the endpoint is withdrawn, in milliseconds; 0 disables it. */
-  readonly withdrawnIdle?: number;
-  readonly restrictUpstreams: boolean;
-  readonly allowUpstreams: readonly string[];
-  readonly refuseUpstreams?: readonly string[];
-  readonly clusterNetworks?: readonly string[];
-  /** Folders whose files may be served; null = all. */
-  readonly fileRoots?: readonly string[] | null;
-  /** As FilterScope has it. */
-  readonly isShared?: boolean;
   /** How long a removed listener keeps answering. */
   readonly graceMs: number;
-  /** How long tunnels stay open after their route was removed. */
-  readonly deadline?: number;
-  /** Idle timeout of tunnels in milliseconds; 0 disables it. */
-  readonly tunnelIdle?: number;
-  readonly limits?: Partial<ConnectionLimits>;
-  readonly easegressMetrics?: boolean;
-  readonly hooks?: RequestHooks;
   readonly firstPage: SharedArrayBuffer;
   readonly arena: SharedArrayBuffer;
   readonly cache: CacheMemory;

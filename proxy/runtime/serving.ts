@@ -15,8 +15,6 @@ import { threadCell } from '#proxy/process/series.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
 import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { createResolver } from '#proxy/primitives/resolver.ts';
-import type { ConnectionLimits } from '#proxy/http/limits.ts';
-import type { AccessLogStart } from '#proxy/data-plane/open-access-log.ts';
 import { checkAccessLog } from '#proxy/records/access-log-settings.ts';
 import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
@@ -29,44 +27,23 @@ import { createRuntime, type Runtime } from './runtime.ts';
 import { ThreadParts } from './thread-parts.ts';
 import { openSharedData, type SharedData } from './shared-data.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
-import { startPlane, type RequestHooks, type ThreadStart } from '#proxy/data-plane/thread.ts';
+import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
 import { keepHeapsSmall, keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
 import { ThreadGroup } from '#proxy/threads/threads.ts';
-import type { ProxyTracing } from '#proxy/contract/tracing.ts';
+import type { ThreadSettings } from '#proxy/data-plane/thread-settings.ts';
 
-export interface ServingSettings extends AccessLogStart {
+export interface ServingSettings extends ThreadSettings {
   /** 0 = the main thread serves. */
   readonly threads: number;
   readonly stateDir: string;
   readonly portOffset: number;
-  readonly trustedPeers: readonly string[];
-  /** Default: true. */
-  readonly requestIds?: boolean;
-  readonly tracing?: ProxyTracing;
-  readonly proxyProtocolFrom?: readonly string[];
-  readonly maxConnectionsPerAddress?: number;
-  readonly upstreamIdle?: number;
-  readonly withdrawnIdle?: number;
   /** Bytes per data thread; 0 = derived from the process memory limit, absent = unlimited. */
   readonly memoryBudget?: number;
-  readonly memoryShare?: number;
   /** Bytes; 0 or absent selects the default. */
   readonly cacheSize?: number;
-  readonly restrictUpstreams: boolean;
-  readonly allowUpstreams: readonly string[];
-  readonly refuseUpstreams?: readonly string[];
-  readonly clusterNetworks?: readonly string[];
-  readonly fileRoots?: readonly string[] | null;
-  readonly isShared?: boolean;
   readonly grace: number;
-  readonly deadline?: number;
-  readonly tunnelIdle?: number;
   readonly maxSeries: number;
-  readonly easegressMetrics?: boolean;
-  /** Overrides the default connection limits. It has no flag; tests use it to shorten timeouts. */
-  readonly limits?: Partial<ConnectionLimits>;
-  readonly hooks?: RequestHooks;
   /** See RuntimeSettings. */
   readonly retryMs?: number;
   /** See RuntimeSettings. */
