@@ -129,7 +129,10 @@ async function readKind(
   try {
     const places = namespaces.length === 0 ? [''] : namespaces;
     const objects = await Promise.all(places.map((namespace) => listObjects(client, kind, namespace)));
-    return { kept: objects.flat().map((object) => readKept(kind, object)) };
+    // `convert` recognizes its own routes by an annotation, which the operator does not keep.
+    const { annotations: _unused, ...annotated } = kind;
+    const read = kind.feature === 'gatewayAPI' ? annotated : kind;
+    return { kept: objects.flat().map((object) => readKept(read, object)) };
   } catch (error) {
     const trouble = troubleOf(error);
     const what = `${kind.plural}${kind.group === '' ? '' : `.${kind.group}`}`;

@@ -1,7 +1,8 @@
 // The status of routes on a real API server, where another controller writes to the same list at the same time. The CRDs
 // here have no schema, so their lists are atomic, as `parents` is in the official ones. The cluster ring uses those.
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { convertCommand } from '#operator/commands/convert/convert.ts';
 import { ApiError } from '#operator/kubernetes/client.ts';
 import { collectionPath } from '#operator/kubernetes/collection.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
@@ -9,6 +10,8 @@ import { gatewayGroup, listOf } from '#operator/status/gateway/values.ts';
 import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
 import { type Member, until } from '#test/support/fleet.ts';
+import { hostRule, ingress } from '#test/support/ingress-manifests.ts';
+import { runCommand } from '#test/support/run-command.ts';
 import type { TestNamespace } from '#test/support/test-namespace.ts';
 import { operatorWrites, programmed, queueOf } from '#test/support/written-status.ts';
 
@@ -94,4 +97,24 @@ describe('the parents of a route', () => {
     const since = (await operatorWrites(namespace)).slice(before);
     expect(since.filter(({ objectRef }) => objectRef.resource === 'httproutes')).toHaveLength(1);
   }, 90_000);
+});
+
+describe('convert ingress', () => {
+  it('takes no name of a route in the cluster, except those that it has written', async () => {
+    await putRoute('0.test', 'edge');
+    await namespace.apply(ingress('shop', { rules: [hostRule('shop.test', { '/': 'app' })] }));
+    const flags = ['--kubeconfig', inject('apiServer').kubeconfig, '-n', namespace.name, '-o', 'json'];
+    const convert = async (): Promise<readonly Mapping[]> => {
+      const { out } = await runCommand(convertCommand, ['ingress', ...flags]);
+      return listOf(mappingOf(JSON.parse(out))['items']);
+    };
+    const first = await convert();
+    expect(first).toMatchObject([
+      { kind: 'Gateway', metadata: { name: 'shop' } },
+      { kind: 'HTTPRoute', metadata: { name: 'shop-2' } },
+      { kind: 'Pipeline' },
+    ]);
+    for (const object of first) await namespace.apply(object);
+    expect(await convert()).toEqual(first);
+  });
 });

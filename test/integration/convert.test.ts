@@ -32,7 +32,7 @@ const ingresses = [
   nginxIngress('office', { 'whitelist-source-range': '10.0.0.0/8' }),
   nginxIngress('public', {}, { host: 'part', paths: { '/': 'other', '/a b': 'app' } }),
   nginxIngress('admin', { 'whitelist-source-range': '10.0.0.0/8' }, { host: 'part', paths: { '/admin': 'app' } }),
-  nginxIngress('away', { 'permanent-redirect': 'https://elsewhere.test/' }),
+  nginxIngress('away', { 'permanent-redirect': 'https://elsewhere.test/' }, { paths: { '=/': 'app' } }),
 ];
 
 const requests = [
@@ -49,6 +49,7 @@ const requests = [
   'office /',
   'office / X-Forwarded-For:10.1.1.1',
   'away /',
+  'away /other',
 ];
 
 it('answers with converted objects as with the Ingresses', async () => {

@@ -38,7 +38,7 @@ export async function convertCommand(argv: readonly string[], terminal: Terminal
   const [from, ...rest] = argv;
   if (from !== 'ingress') throw new SettingsError('name the kind to convert: `easegress convert ingress`');
   const asked = readArguments(convertFields, rest, terminal);
-  const input = await readInput(withNginxClass(asked), terminal);
+  const input = await readInput(forConversion(asked, terminal), terminal);
   const unread = tellUnread(input, terminal);
   const { gateway, ports, fromClass, output } = asked.settings;
   const { ingresses, notes } = ingressesOf(input, fromClass.split(','));
@@ -69,9 +69,18 @@ export async function convertCommand(argv: readonly string[], terminal: Terminal
   return results.length > 0 && kept + unread === 0 ? 0 : 1;
 }
 
-/** Ingresses of ingress-nginx mean what they meant there, also if the operator does not serve that class. */
-function withNginxClass(asked: CommandArguments): CommandArguments {
-  return { ...asked, adopt: (flags, place) => asked.adopt(['--nginx-class=nginx', ...flags], place) };
+/**
+ * Ingresses of ingress-nginx mean what they meant there, also if the operator does not serve that class. Existing routes are
+ * read even if it does not serve them, so that the result overwrites none.
+ */
+function forConversion(asked: CommandArguments, terminal: Terminal): CommandArguments {
+  const adopt: CommandArguments['adopt'] = (flags, place) => {
+    if (flags.length > 0 && !asked.adopt(flags, place).settings.gatewayApi) {
+      terminal.err(lines(['note: the operator does not serve routes; set `gatewayAPI.enabled` in the chart first']));
+    }
+    return asked.adopt(['--nginx-class=nginx', ...flags, '--gateway-api=true'], place);
+  };
+  return { ...asked, adopt };
 }
 
 /** Oldest first. Another class is left out, because its Ingresses may be meant for another audience. */

@@ -55,10 +55,20 @@ export class RuleWriter {
     // Among regular expressions the longest wins in ingress-nginx, and the first in a route.
     if (hasRegexps) paths.sort((a, b) => b.path.length - a.path.length);
     const rules = paths.map((path) => this.rule(host, path, hasRegexps));
-    const hasFallback = members.find((member) => member.spec.defaultBackend !== null) === this.ingress;
-    if (spec.defaultBackend === null || !hasFallback || winners.has(rootKey)) return rules;
-    const backendRefs = this.backendRefs(spec.defaultBackend, { host, path: '/' });
+    const backend = winners.has(rootKey) ? null : this.fallbackOf(members, paths);
+    if (backend === null) return rules;
+    const backendRefs = this.backendRefs(backend, { host, path: '/' });
     return [...rules, { matches: [matchOf({ pathPrefix: '/' })], backendRefs }];
+  }
+
+  /** The backend for requests that match no path of the host, if this Ingress gets them. */
+  private fallbackOf(members: readonly ReadIngress[], paths: readonly IngressPath[]): IngressBackend | null {
+    const { defaultBackend, nginx } = this.ingress.spec;
+    const holder = members.find(({ spec }) => spec.defaultBackend !== null);
+    if (holder !== undefined) return holder === this.ingress ? defaultBackend : null;
+    // In ingress-nginx, a redirect of the host's oldest Ingress also applies to them. It never reaches the backend.
+    const redirectsAll = members[0] === this.ingress && nginx?.isNginxClass === true && nginx.route.redirect !== null;
+    return redirectsAll ? (paths[0]?.backend ?? null) : null;
   }
 
   private rule(host: string, path: IngressPath, hasRegexps: boolean): Fields {
