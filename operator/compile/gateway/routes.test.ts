@@ -71,6 +71,14 @@ describe('a route', () => {
     expect(paths('r').map(({ pipeline }) => pipeline)).toEqual([null]);
   });
 
+  it('is told that a new path cannot have a query', () => {
+    const requestRedirect = { path: { type: 'ReplaceFullPath', replaceFullPath: '/login?next=a' } };
+    const { problems } = outcome([
+      route('r', [], { rules: [{ filters: [{ type: 'RequestRedirect', requestRedirect }] }] }),
+    ]);
+    expect(problems('HTTPRoute/default/r')).toEqual(['SuspiciousValue spec.rules[0].filters[0].requestRedirect.path']);
+  });
+
   it('answers 503 if it has too many paths', () => {
     const matches = Array.from({ length: 128 }, (_, i) => ({ path: { value: `/${i}` } }));
     const rule = { matches, backendRefs: Array.from({ length: 64 }, () => ({ name: 's', port: 80 })) };

@@ -134,6 +134,12 @@ export class RuleActions {
         const message = 'with `*` and `allowCredentials`, any site can read responses as its visitors; list your sites';
         this.report('SuspiciousValue', `${path}.cors.allowOrigins`, message);
       }
+      for (const field of ['urlRewrite', 'requestRedirect'] as const) {
+        const { replaceFullPath, replacePrefixMatch = replaceFullPath } = filter[field]?.path ?? {};
+        if (!/[?#]/.test(replacePrefixMatch ?? '')) continue;
+        const message = `${JSON.stringify(replacePrefixMatch)} is used as a path, so \`?\` and \`#\` are escaped; to set a query or fragment, use a Pipeline`;
+        this.report('SuspiciousValue', `${path}.${field}.path`, message);
+      }
       return stepsOf(filter, { path, prefix: prefixOf(use.rule) ?? '', listener: use.place });
     });
     return steps.every((step) => step !== null) ? steps : null;
