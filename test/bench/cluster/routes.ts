@@ -12,6 +12,7 @@ import { accepts } from '#test/bench/processes.ts';
 import { release } from '#test/support/cluster-fleet.ts';
 import { until } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
+import { queueOf } from '#test/support/written-status.ts';
 import { type Bench, Gateway, memoryOf, untilBody } from './gateway.ts';
 import { below, type Outcome, quantile, shown } from './verdict.ts';
 import { otherAddress, type World } from './world.ts';
@@ -49,8 +50,9 @@ async function measure({ world, short }: Bench, gateway: Gateway, namespace: str
   await until('the listener is open', () => accepts(gateway.port));
   await using connection = new KeptConnection(gateway.port);
   for (let i = 0; i < size; i++) await untilBody(connection, world.app(i).host, '200');
-  // The leader is still writing the first status of the routes.
+  // A new leader waits up to ten seconds, and then writes the first status of all routes. That keeps the API server busy.
   await sleep(15_000);
+  await until('the status is written', async () => (await queueOf(operator)) === 0, 300);
   const delays: number[] = [];
   for (let n = 0; n < (short ? 60 : 200); n++) {
     const { name, host, address } = world.app(((n >> 1) * 7919) % size);
