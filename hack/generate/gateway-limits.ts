@@ -1,5 +1,6 @@
 // The rows of docs/limits.md about the Gateway API and Knative's routes.
 
+import { mostSetListeners } from '#operator/compile/gateway/listener-sets.ts';
 import { mostRoutePaths } from '#operator/compile/gateway/routes.ts';
 import { mostPerNamespace, podPorts } from '#operator/gateways/port-ledger.ts';
 import { knativeBounds } from '#operator/knative/routes.ts';
@@ -12,6 +13,12 @@ export const gatewayRows = [
     [podPorts.last - podPorts.first + 1, mostPerNamespace].map(count).join('; '),
     'none',
     '`Programmed=False` with `NoResources`; `easegress_operator_gateway_ports`',
+  ],
+  [
+    'listeners in the ListenerSets of one Gateway',
+    count(mostSetListeners),
+    'none',
+    '`TooManyListeners` for those of the youngest',
   ],
   [
     'combinations of match, backend and listener in an HTTPRoute or GRPCRoute',

@@ -18,7 +18,9 @@ export interface Ours {
 /** The result is null for other kinds, for our objects, and for routes whose Gateway is missing: those have a finding. */
 export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): (object: RawObject) => string | null {
   const parents = new Map(
-    objects.filter(({ kind }) => kind === 'GatewayClass' || kind === 'Gateway').map((one) => [keyOf(one), one]),
+    objects
+      .filter(({ kind }) => ['GatewayClass', 'Gateway', 'ListenerSet'].includes(kind))
+      .map((one) => [keyOf(one), one]),
   );
   const ofClass = ({ name, spec }: RawObject): string | null =>
     spec['controllerName'] === ours.controller
@@ -36,6 +38,14 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     return ours.classByName && name === ours.className ? null : `there is no GatewayClass ${quoted(name)}`;
   };
 
+  const ofListenerSet = ({ namespace: own, spec }: RawObject): string | null => {
+    const [parent] = readableEntries(parentRefSchema, [spec['parentRef']]);
+    const name = `${parent?.namespace ?? own}/${parent?.name}`;
+    const gateway = parents.get(`Gateway/${name}`);
+    const reason = gateway === undefined ? null : ofGateway(gateway);
+    return reason === null ? null : `it belongs to Gateway ${name}, and ${reason}`;
+  };
+
   let meshServices: ReadonlySet<string> | undefined;
   const ofService = (service: string): string | null => {
     meshServices ??= new Set(objects.flatMap(meshServicesOf));
@@ -46,10 +56,10 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     const reasons = readableEntries(parentRefSchema, spec['parentRefs']).map(
       ({ group, kind, namespace = own, name }) => {
         if (isService({ group, kind })) return ofService(`${namespace}/${name}`);
-        if (group !== gatewayGroup || kind !== 'Gateway') return `its parent is a ${kind}`;
-        const gateway = parents.get(`Gateway/${namespace}/${name}`);
-        const reason = gateway === undefined ? null : ofGateway(gateway);
-        return reason === null ? null : `its parent is Gateway ${namespace}/${name}, and ${reason}`;
+        if (group !== gatewayGroup || (kind !== 'Gateway' && kind !== 'ListenerSet')) return `its parent is a ${kind}`;
+        const parent = parents.get(`${kind}/${namespace}/${name}`);
+        const reason = parent === undefined ? null : (kind === 'Gateway' ? ofGateway : ofListenerSet)(parent);
+        return reason === null ? null : `its parent is ${kind} ${namespace}/${name}, and ${reason}`;
       },
     );
     if (reasons.includes(null)) return null;
@@ -58,6 +68,7 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
 
   return (object) => {
     if (object.kind === 'GatewayClass') return ofClass(object);
+    if (object.kind === 'ListenerSet') return ofListenerSet(object);
     if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') return ofRoute(object);
     const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
     return reason === null ? null : `${reason}; set \`gatewayClassName: ${ours.className}\` to have it served here`;

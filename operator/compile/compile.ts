@@ -28,6 +28,7 @@ import { backendTlsPolicyCell } from './gateway/backend-tls.ts';
 import { gatewayClassCell } from './gateway/classes.ts';
 import { gatewayCell } from './gateway/gateway-units.ts';
 import { type GatewayOptions, gatewayOptions } from './gateway/options.ts';
+import { listenerSetCell } from './gateway/listener-set-units.ts';
 import { routeCell } from './gateway/routes.ts';
 import { type CellChange, type CellKind, Graph } from './graph.ts';
 import { Group } from './group.ts';
@@ -256,6 +257,7 @@ const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
   IngressClass: classCell,
   GatewayClass: gatewayClassCell,
   Gateway: gatewayCell,
+  ListenerSet: listenerSetCell,
   HTTPRoute: routeCell,
   GRPCRoute: routeCell,
   KnativeIngress: knativeIngressCell,

@@ -10,7 +10,7 @@ export interface Fault<Reason extends string> {
   readonly message: string;
 }
 
-export type GatewayApiFacts = ClassFacts | GatewayFacts | RouteFacts | PolicyFacts;
+export type GatewayApiFacts = ClassFacts | GatewayFacts | ListenerSetFacts | RouteFacts | PolicyFacts;
 
 export interface ClassFacts {
   readonly kind: 'class';
@@ -35,7 +35,17 @@ export interface GatewayFacts {
   readonly insecureFrontend?: boolean | undefined;
   /** In the order of the spec. */
   readonly listeners: readonly ListenerFacts[];
+  /** The number of accepted ListenerSets, if there are any. */
+  readonly attachedSets?: number;
 }
+
+export interface ListenerSetFacts extends Pick<GatewayFacts, 'unserved' | 'listeners'> {
+  readonly kind: 'listenerSet';
+  /** Status derives ListenersNotValid from the listeners. */
+  readonly refused?: Fault<ListenerSetRefusal> | undefined;
+}
+
+export type ListenerSetRefusal = 'Invalid' | 'NotAllowed' | 'ParentNotAccepted';
 
 /** The leader creates it (operator/gateways). */
 export interface WantedService {
@@ -65,7 +75,17 @@ export interface ListenerFacts {
   readonly overlap?: Fault<'OverlappingHostnames' | 'OverlappingCertificates'> | undefined;
 }
 
-export type ListenerRefusal = 'PortUnavailable' | 'UnsupportedProtocol' | 'NoValidCACertificate' | 'UnsupportedValue';
+/** A ListenerSet is accepted if it has such a listener. */
+export function isUsable({ refused, conflict, unresolved, unit }: ListenerFacts): boolean {
+  return refused === undefined && conflict === undefined && (unresolved === undefined || unit !== null);
+}
+
+export type ListenerRefusal =
+  | 'PortUnavailable'
+  | 'TooManyListeners'
+  | 'UnsupportedProtocol'
+  | 'NoValidCACertificate'
+  | 'UnsupportedValue';
 
 export type ListenerReference =
   | 'InvalidCertificateRef'
@@ -89,6 +109,8 @@ export interface RouteFacts {
 export interface ParentFacts {
   /** The position in `spec.parentRefs`. Status copies the reference from there. */
   readonly index: number;
+  /** `namespace/name` of the Gateway, if the parent is a ListenerSet. */
+  readonly gateway?: string;
   readonly refused?: Fault<RouteRefusal> | undefined;
 }
 

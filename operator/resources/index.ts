@@ -8,6 +8,7 @@ import { functionKind } from './function/spec.ts';
 import { backendTlsPolicyKind } from './gateway/backend-tls-policy.ts';
 import { gatewayClassKind } from './gateway/gateway-class.ts';
 import { gatewayKind } from './gateway/gateway.ts';
+import { listenerSetKind } from './gateway/listener-set.ts';
 import { grpcRouteKind, httpRouteKind } from './gateway/routes.ts';
 import { globalFilterKind } from './global-filter.ts';
 import { httpServerKind } from './http-server.ts';
@@ -42,6 +43,7 @@ export const resourceKinds: readonly ResourceKind[] = [
   knativeIngressKind,
   gatewayClassKind,
   gatewayKind,
+  listenerSetKind,
   httpRouteKind,
   grpcRouteKind,
   backendTlsPolicyKind,

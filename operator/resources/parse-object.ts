@@ -4,7 +4,7 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
 import { isError, toDiagnostics, type Finding } from './finding.ts';
-import { readBackendTlsPolicy, readGateway } from './gateway/read-gateway.ts';
+import { readBackendTlsPolicy, readGateway, readListenerSet } from './gateway/read-gateway.ts';
 import { readGrpcRoute, readHttpRoute } from './gateway/read-route.ts';
 import { resourceKindsByName } from './index.ts';
 import type { ResourceKind } from './kind.ts';
@@ -64,6 +64,7 @@ const readers: Readonly<Partial<Record<TypedKind, Reader>>> = {
   MQTTProxy: ({ spec }) => readMqttProxy(spec),
   Ingress: ({ spec, annotations }, { nginx }) => readIngress(spec, annotations, nginx),
   Gateway: ({ spec }) => readGateway(spec),
+  ListenerSet: ({ spec }) => readListenerSet(spec),
   HTTPRoute: ({ spec }) => readHttpRoute(spec),
   GRPCRoute: ({ spec }) => readGrpcRoute(spec),
   BackendTLSPolicy: readBackendTlsPolicy,

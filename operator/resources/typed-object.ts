@@ -9,6 +9,7 @@ import type { FunctionSpec } from './function/spec.ts';
 import type { BackendTlsPolicySpec } from './gateway/backend-tls-policy.ts';
 import type { GatewayClassSpec } from './gateway/gateway-class.ts';
 import type { GatewaySpec } from './gateway/gateway.ts';
+import type { ListenerSetSpec } from './gateway/listener-set.ts';
 import type { GrpcRouteSpec, HttpRouteSpec } from './gateway/routes.ts';
 import type { GlobalFilterSpec } from './global-filter.ts';
 import type { HttpServerSpec } from './http-server.ts';
@@ -41,6 +42,7 @@ interface Specs {
   KnativeIngress: KnativeIngressSpec;
   GatewayClass: GatewayClassSpec;
   Gateway: GatewaySpec;
+  ListenerSet: ListenerSetSpec;
   HTTPRoute: HttpRouteSpec;
   GRPCRoute: GrpcRouteSpec;
   BackendTLSPolicy: BackendTlsPolicySpec;

@@ -35,7 +35,7 @@ export interface Requester {
 }
 
 export abstract class Forward
-  implements Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'released'>>, UpstreamCall
+  implements Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'released' | 'dueAt'>>, UpstreamCall
 {
   protected readonly lookup: Requester;
   /** Null when the client has left or has been answered. */

@@ -10,9 +10,9 @@ import { gatewayGroup, listOf } from '#operator/status/gateway/values.ts';
 import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
 import { type Member, until } from '#test/support/fleet.ts';
-import { hostRule, ingress } from '#test/support/ingress-manifests.ts';
+import { hostRule } from '#test/support/ingress-manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
-import type { TestNamespace } from '#test/support/test-namespace.ts';
+import type { ClusterObject, TestNamespace } from '#test/support/test-namespace.ts';
 import { operatorWrites, programmed, queueOf } from '#test/support/written-status.ts';
 
 const apiVersion = `${gatewayGroup}/v1`;
@@ -102,11 +102,12 @@ describe('the parents of a route', () => {
 describe('convert ingress', () => {
   it('takes no name of a route in the cluster, except those that it has written', async () => {
     await putRoute('0.test', 'edge');
-    await namespace.apply(ingress('shop', { rules: [hostRule('shop.test', { '/': 'app' })] }));
+    const spec = { rules: [hostRule('shop.test', { '/': 'app' })] };
+    await namespace.apply({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'shop' }, spec });
     const flags = ['--kubeconfig', inject('apiServer').kubeconfig, '-n', namespace.name, '-o', 'json'];
-    const convert = async (): Promise<readonly Mapping[]> => {
+    const convert = async (): Promise<readonly ClusterObject[]> => {
       const { out } = await runCommand(convertCommand, ['ingress', ...flags]);
-      return listOf(mappingOf(JSON.parse(out))['items']);
+      return (JSON.parse(out) as { items: ClusterObject[] }).items;
     };
     const first = await convert();
     expect(first).toMatchObject([

@@ -9,7 +9,14 @@ describe('gatewayAPI.enabled', () => {
     const rendering = await render({ gatewayAPI: { enabled } });
     expect(readOperatorSettings(rendering.workload('operator').args.slice(1), {}).gatewayApi).toBe(enabled);
     const roles = JSON.stringify(rendering.all('ClusterRole'));
-    for (const plural of ['gatewayclasses', 'gateways', 'httproutes', 'grpcroutes', 'backendtlspolicies']) {
+    for (const plural of [
+      'gatewayclasses',
+      'gateways',
+      'listenersets',
+      'httproutes',
+      'grpcroutes',
+      'backendtlspolicies',
+    ]) {
       expect([roles.includes(`"${plural}"`), roles.includes(`"${plural}/status"`)], plural).toEqual([enabled, enabled]);
     }
     expect(roles.includes('"configmaps"')).toBe(enabled);

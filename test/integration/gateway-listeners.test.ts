@@ -50,7 +50,11 @@ beforeAll(async () => {
     secret('a', 'any', 'a.test', 'x.a.test'),
     secret('a', 'wild', '*.a.test'),
     secret('a', 'exact', '*.b.test'),
-    gateway('a', { listeners, tls: { frontend: { default: { validation: { caCertificateRefs } }, perPort } } }),
+    gateway('a', {
+      listeners,
+      allowedListeners: { namespaces: { from: 'All' } },
+      tls: { frontend: { default: { validation: { caCertificateRefs } }, perPort } },
+    }),
     secret('b', 'any', 'other.test'),
     gateway('b', { listeners: [listener('any', ports.shared, ['any'])] }),
   );
@@ -82,6 +86,28 @@ describe('an HTTPS listener', () => {
     const asks = [...pairs.map(({ certificate, key }) => ({ cert: certificate, key })), {}];
     const answers = await Promise.all(asks.map((ask) => askTls({ port: ports[port], servername: 'a.test', ...ask })));
     expect(answers.map(({ text }) => text.startsWith('HTTP/1.1 404'))).toEqual(expected);
+  });
+
+  it('of a ListenerSet has the certificate of its namespace, and the client validation of its Gateway', async () => {
+    const set = (name: string, listeners: readonly Fields[]): Fields => ({
+      apiVersion: 'gateway.networking.k8s.io/v1',
+      kind: 'ListenerSet',
+      metadata: { name },
+      spec: { parentRef: { namespace: 'a', name: 'web' }, listeners },
+    });
+    const own = set('own', [
+      listener('own', ports.shared, ['own'], 'd.test'),
+      listener('closed', ports.required, ['own'], 'd.test'),
+    ]);
+    const late = set('taken', [listener('own', ports.shared, ['own'], 'd.test')]);
+    await world.write('d.yaml', manifest(own, late, secret('default', 'own', 'd.test')));
+    expect(await served('d.test')).toBe('d.test');
+    expect((await askTls({ port: ports.required, servername: 'd.test' })).text).not.toContain('HTTP/1.1');
+    const reasons = (name: string) =>
+      (['Accepted', 'Programmed'] as const).map((type) => world.condition(`ListenerSet ${name}`, type).reason);
+    expect(reasons('own')).toEqual(['Accepted', 'Programmed']);
+    expect(reasons('taken')).toEqual(['ListenersNotValid', 'ListenersNotValid']);
+    await world.remove('d.yaml');
   });
 
   it('keeps its certificate while the Secret is invalid', async () => {

@@ -84,6 +84,18 @@
   verbs: [patch]
 {{- end }}
 {{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, ListenerSets are not served.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [listenersets]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind ListenerSet get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [listenersets/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
 # Without this rule, HTTPRoutes are not served.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [httproutes]

@@ -23,6 +23,7 @@ export const claimingKinds = [
   'Ingress',
   'IngressClass',
   'KnativeIngress',
+  'ListenerSet',
 ];
 
 interface Claim {
@@ -79,7 +80,7 @@ function hostsOf({ kind, spec }: RawObject): string[] {
     const hosts = mappings([spec['route']]).flatMap((route) => route['hosts']);
     return hosts.filter((host) => typeof host === 'string').map(hostName);
   }
-  if (kind === 'Gateway' || kind === 'HTTPRoute' || kind === 'GRPCRoute') {
+  if (['Gateway', 'ListenerSet', 'HTTPRoute', 'GRPCRoute'].includes(kind)) {
     const hosts = [spec['hostnames'], mappings(spec['listeners']).map(({ hostname }) => hostname)].flat();
     return hosts.filter((host) => typeof host === 'string').map(hostName);
   }

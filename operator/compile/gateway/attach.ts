@@ -4,16 +4,16 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { LabelSelector } from '#operator/resources/gateway/gateway.ts';
 import type { ParentRef } from '#operator/resources/gateway/shared.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { ingressOptions } from '../ingress/options.ts';
-import { namespaceLabels, objects } from '../inputs.ts';
+import { objects } from '../inputs.ts';
 import type { AttachedListener, ParentReason, ParentVerdict, RouteAttachment } from './attachment.ts';
-import { gatewayOf } from './claims.ts';
-import { type GatewayState, gatewayStateCell, type ListenerState } from './gateways.ts';
+import { parentOf } from './claims.ts';
+import { gatewayStateCell, type ListenerState } from './gateways.ts';
 import { intersect } from './hostnames.ts';
-import { findGateway } from './port-settings.ts';
+import { gatewayBehind } from './listener-sets.ts';
+import { allowsNamespace } from './namespaces.ts';
 
 const unattached: RouteAttachment = { parents: [], listeners: [], diagnostics: [] };
 
@@ -31,19 +31,22 @@ export const attachmentCell: CellKind<RouteAttachment> = {
     const listeners = new Map<ListenerState, AttachedListener>();
     const diagnostics: Diagnostic[] = [];
     for (const [index, reference] of parentRefs.entries()) {
-      const gateway = gatewayOf(reference, origin.namespace);
-      if (gateway === null) continue;
+      const parent = parentOf(reference, origin.namespace);
+      if (parent === null) continue;
       const path = `spec.parentRefs[${index}]`;
-      const state = read.get(gatewayStateCell, gateway);
-      if (state === null) {
-        if (isMissing(read, gateway)) diagnostics.push(parentNotFound(origin, path, gateway));
+      const title = parent.replace('/', ' ');
+      const gateway = gatewayBehind(read, parent);
+      const state = gateway === null ? null : read.get(gatewayStateCell, gateway);
+      if (gateway === null || state === null) {
+        if (isMissing(read, parent)) diagnostics.push(parentNotFound(origin, path, title));
         continue;
       }
-      const { accepting, reason, message } = select(read, { origin, hostnames }, { gateway, state, reference });
-      parents.push({ index, gateway, reason, message, sections: accepting.map(({ spec }) => spec.name) });
+      const offered = parent.startsWith('Gateway/') ? state.listeners : (state.sets[parent]?.listeners ?? []);
+      const { accepting, reason, message } = select(read, { origin, hostnames }, { title, offered, reference });
+      parents.push({ index, gateway, parent, reason, message, sections: accepting.map(({ spec }) => spec.name) });
       if (reason !== 'Accepted') diagnostics.push(diagnostic('RouteNotAttached', origin, path, message));
       else if (accepting.every(({ served }) => served === null) && state.unserved?.reason !== 'Pending') {
-        const text = `no listener of Gateway ${gateway} that accepts the route is served; correct the errors of the Gateway`;
+        const text = `no listener of ${title} that accepts the route is served; correct the errors of the ${reference.kind}`;
         diagnostics.push(diagnostic('ParentNotServed', origin, path, text));
       }
       for (const each of accepting) {
@@ -59,14 +62,18 @@ export const attachmentCell: CellKind<RouteAttachment> = {
   },
 };
 
-/** A Gateway in a namespace that is not watched may exist. */
-function isMissing(read: Reader, gateway: string): boolean {
-  const { namespaces } = read.get(ingressOptions, '');
-  return findGateway(read, gateway) === null && (namespaces.length === 0 || namespaces.includes(namespaceOf(gateway)));
+export function isMissingGateway(read: Reader, gateway: string): boolean {
+  return isMissing(read, `Gateway/${gateway}`);
 }
 
-function parentNotFound(route: Origin, path: string, gateway: string): Diagnostic {
-  const message = `Gateway ${gateway} does not exist; create it, or correct \`name\` and \`namespace\``;
+/** An object in a namespace that is not watched may exist. */
+function isMissing(read: Reader, key: string): boolean {
+  const { namespaces } = read.get(ingressOptions, '');
+  return read.get(objects, key) === null && (namespaces.length === 0 || namespaces.includes(key.split('/')[1] ?? ''));
+}
+
+function parentNotFound(route: Origin, path: string, title: string): Diagnostic {
+  const message = `${title} does not exist; create it, or correct \`name\` and \`namespace\``;
   return diagnostic('ParentNotServed', route, path, message);
 }
 
@@ -76,8 +83,9 @@ interface Route {
 }
 
 interface Parent {
-  readonly gateway: string;
-  readonly state: GatewayState;
+  /** Kind and `namespace/name`. */
+  readonly title: string;
+  readonly offered: readonly ListenerState[];
   readonly reference: ParentRef;
 }
 
@@ -87,29 +95,30 @@ interface Selection {
   readonly message: string;
 }
 
-function select(read: Reader, { origin, hostnames }: Route, { gateway, state, reference }: Parent): Selection {
+function select(read: Reader, { origin, hostnames }: Route, { title, offered, reference }: Parent): Selection {
   const { sectionName, port } = reference;
-  const named = state.listeners.filter(
+  const named = offered.filter(
     ({ spec }) => (sectionName ?? spec.name) === spec.name && (port ?? spec.port) === spec.port,
   );
-  if (state.listeners.length === 0) return refuse('NoMatchingParent', `Gateway ${gateway} is invalid; correct it`);
+  if (offered.length === 0) return refuse('NoMatchingParent', `${title} is not accepted; correct it`);
   if (named.length === 0) {
     const wanted = `${sectionName === undefined ? '' : ` named ${sectionName}`}${port === undefined ? '' : ` on port ${port}`}`;
-    const present = listed(state.listeners.map(({ spec }) => `${spec.name} (port ${spec.port})`));
-    return refuse('NoMatchingParent', `Gateway ${gateway} has no listener${wanted}; use one of ${present}`);
+    const present = listed(offered.map(({ spec }) => `${spec.name} (port ${spec.port})`));
+    return refuse('NoMatchingParent', `${title} has no listener${wanted}; use one of ${present}`);
   }
   const ofKind = named.filter(({ facts }) => facts.supportedKinds.includes(origin.kind));
-  const allowing = ofKind.filter((listener) => allowsNamespace(read, gateway, listener, origin.namespace));
+  const namespaces = { own: reference.namespace ?? origin.namespace, other: origin.namespace };
+  const allowing = ofKind.filter(({ spec }) => allowsNamespace(read, spec.allowedRoutes.namespaces, namespaces));
   if (allowing.length === 0) {
     const [what, field] =
       ofKind.length === 0 ? [`${origin.kind}s`, 'kinds'] : [`routes from namespace ${origin.namespace}`, 'namespaces'];
-    const message = `no selected listener of Gateway ${gateway} allows ${what}; change \`allowedRoutes.${field}\` there, or use another parent`;
+    const message = `no selected listener of ${title} allows ${what}; change \`allowedRoutes.${field}\` there, or use another parent`;
     return refuse('NotAllowedByListeners', message);
   }
   const accepting = allowing.filter(({ spec }) => intersect(spec.hostname ?? '', hostnames).length > 0);
   if (accepting.length > 0) return { accepting, reason: 'Accepted', message: '' };
   const theirs = listed(allowing.map(({ spec }) => spec.hostname ?? ''));
-  const message = `no listener of Gateway ${gateway} matches ${listed(hostnames)}; use a hostname that matches ${theirs}`;
+  const message = `no listener of ${title} matches ${listed(hostnames)}; use a hostname that matches ${theirs}`;
   return refuse('NoMatchingListenerHostname', message);
 }
 
@@ -122,28 +131,4 @@ const mostListed = 8;
 function listed(all: readonly string[]): string {
   const texts = [...new Set(all)];
   return `${texts.slice(0, mostListed).join(', ')}${texts.length > mostListed ? ` and ${texts.length - mostListed} more` : ''}`;
-}
-
-function allowsNamespace(read: Reader, gateway: string, { spec }: ListenerState, namespace: string): boolean {
-  const { from, selector } = spec.allowedRoutes.namespaces;
-  if (from === 'Selector') return selector !== undefined && selects(selector, namespaceLabels(read, namespace));
-  return from === 'All' || namespace === namespaceOf(gateway);
-}
-
-function selects({ matchLabels, matchExpressions }: LabelSelector, labels: Readonly<Record<string, string>>): boolean {
-  const valueOf = (key: string): string | undefined => (Object.hasOwn(labels, key) ? labels[key] : undefined);
-  return (
-    Object.entries(matchLabels).every(([key, value]) => valueOf(key) === value) &&
-    matchExpressions.every(({ key, operator, values }) => {
-      const value = valueOf(key);
-      const isListed = value !== undefined && values.includes(value);
-      return { In: isListed, NotIn: !isListed, Exists: value !== undefined, DoesNotExist: value === undefined }[
-        operator
-      ];
-    })
-  );
-}
-
-function namespaceOf(gateway: string): string {
-  return gateway.slice(0, gateway.indexOf('/'));
 }

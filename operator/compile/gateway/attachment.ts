@@ -12,6 +12,9 @@ export type Placement = { readonly kind: 'shared' } | { readonly kind: 'separate
 export interface ServedListener {
   /** `namespace/name` of the Gateway. */
   readonly gateway: string;
+  /** The object key of the Gateway or ListenerSet that has the listener. */
+  readonly parent: string;
+  /** Unique within the Gateway, for the names of units. */
   readonly name: string;
   readonly placement: Placement;
   /** Name of the listener unit. Listeners on the same port have the same unit. */
@@ -21,8 +24,8 @@ export interface ServedListener {
   readonly scheme: 'http' | 'https';
   /** In lower case. `*.a.io` stands for one or more labels, and `` for any host. */
   readonly hostname: string;
-  /** Hostnames of the Gateway's other listeners on this port, including those that are not served. */
-  readonly siblings: readonly string[];
+  /** The more specific hostnames of the Gateway's other listeners on this port, including those that are not served. */
+  readonly narrower: readonly string[];
 }
 
 export interface AttachedListener {
@@ -33,12 +36,14 @@ export interface AttachedListener {
 
 export type ParentReason = 'Accepted' | 'NoMatchingParent' | 'NotAllowedByListeners' | 'NoMatchingListenerHostname';
 
-/** The verdict on one entry of `parentRefs` that names a Gateway of ours. */
+/** The verdict on one entry of `parentRefs` that names a Gateway of ours, or one of its ListenerSets. */
 export interface ParentVerdict {
   /** Position in `spec.parentRefs`. */
   readonly index: number;
   /** `namespace/name` of the Gateway. */
   readonly gateway: string;
+  /** The object key of the Gateway or ListenerSet. */
+  readonly parent: string;
   readonly reason: ParentReason;
   readonly message: string;
   /** Names of the listeners that accept the route, served or not. Empty unless the reason is `Accepted`. */

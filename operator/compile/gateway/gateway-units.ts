@@ -5,9 +5,10 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { GatewaySpec } from '#operator/resources/gateway/gateway.ts';
 import { defaultFleet } from '#operator/resources/gateway/placement.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
-import type { GatewayFacts, ListenerFacts, WantedService } from '../gateway-facts.ts';
+import { type GatewayFacts, isUsable, type ListenerFacts, type WantedService } from '../gateway-facts.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import { ingressOptions } from '../ingress/options.ts';
@@ -19,7 +20,7 @@ import { attachmentCell } from './attach.ts';
 import { gatewayRoutes } from './claims.ts';
 import { classOf } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
-import { type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
+import { allListeners, type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
 import { certificateName, listenerCertificates } from './listener-certificates.ts';
 import { lostHostname } from './listener-tenancy.ts';
 import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
@@ -39,10 +40,10 @@ export const gatewayCell: CellKind<Output> = {
     const state = read.get(gatewayStateCell, key);
     if (state === null) return { units: [], diagnostics: missingClass(read, parsed, spec) };
     read.hold(gatewayUnitsCell, key);
-    const counts = new Map(read.get(attachedCell, key));
     const identity = read.get(clientCertificateCell, key);
     const fault = identity !== null && 'reason' in identity ? identity : null;
-    const lost = state.listeners.map((listener, index) => lostHostname(read, parsed, listener, index));
+    const { listeners, lost } = listenerFacts(read, parsed, state.listeners);
+    const attachedSets = state.refused === undefined ? countAttached(read, state) : 0;
     const facts: GatewayFacts = {
       kind: 'gateway',
       refused: state.refused,
@@ -50,17 +51,36 @@ export const gatewayCell: CellKind<Output> = {
       unserved: state.unserved,
       ownAddresses: state.placement.kind === 'separate',
       service: serviceOf(state, spec),
-      insecureFrontend: state.listeners.some(({ clients }) => clients.clientAuth === 'requested'),
-      listeners: state.listeners.map((listener, index) =>
-        factsOf(listener, counts.get(listener.spec.name) ?? 0, lost[index] ?? null),
-      ),
+      insecureFrontend: allListeners(state).some(({ clients }) => clients.clientAuth === 'requested'),
+      listeners,
+      ...(attachedSets === 0 ? {} : { attachedSets }),
     };
-    const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state)];
-    diagnostics.push(...lost.filter((finding) => finding !== null));
+    const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state), ...lost];
     if (fault !== null) diagnostics.push(fault.diagnostic);
     return { units: [], diagnostics, facts };
   },
 };
+
+/** For a Gateway or ListenerSet. `lost`: the findings about hostnames that other tenants hold. */
+export function listenerFacts(
+  read: Reader,
+  holder: Parsed,
+  states: readonly ListenerState[],
+): { readonly listeners: ListenerFacts[]; readonly lost: Diagnostic[] } {
+  const counts = new Map(read.get(attachedCell, keyOf(holder.source.origin)));
+  const lost = states.map((listener, index) => lostHostname(read, holder, listener, index));
+  return {
+    listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, lost[index] ?? null)),
+    lost: lost.filter((finding) => finding !== null),
+  };
+}
+
+function countAttached(read: Reader, { sets }: GatewayState): number {
+  return Object.entries(sets).filter(([key, { listeners }]) => {
+    const set = read.get(objects, key);
+    return set !== null && listenerFacts(read, set, listeners).listeners.some(isUsable);
+  }).length;
+}
 
 function factsOf({ facts, served }: ListenerState, attachedRoutes: number, lost: Diagnostic | null): ListenerFacts {
   const refused = lost === null ? facts.refused : { reason: 'PortUnavailable' as const, message: lost.message };
@@ -83,15 +103,22 @@ function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { pl
   return [diagnostic('InfrastructureIgnored', source.origin, 'spec.infrastructure', message)];
 }
 
-function serviceOf({ placement, refused, listeners }: GatewayState, spec: GatewaySpec): WantedService | undefined {
-  const ports = [...new Set(listeners.filter(isAccepted).map((listener) => listener.spec.port))];
+function serviceOf(state: GatewayState, spec: GatewaySpec): WantedService | undefined {
+  const { placement, refused } = state;
+  const ports = [
+    ...new Set(
+      allListeners(state)
+        .filter(isAccepted)
+        .map((listener) => listener.spec.port),
+    ),
+  ];
   if (placement.kind === 'shared' || refused !== undefined || ports.length === 0) return undefined;
   const { labels = {}, annotations = {} } = spec.infrastructure ?? {};
   const addresses = spec.addresses.map(({ value }) => value).filter((value) => value !== '');
   return { fleet: placement.fleet, ports, addresses, labels, annotations };
 }
 
-/** Numbers of routes by listener. Key: `namespace/name` of the Gateway. */
+/** Numbers of routes by listener. Key: the object key of a Gateway or ListenerSet. */
 const attachedCell: CellKind<readonly (readonly [listener: string, routes: number])[]> = {
   name: 'gateway-attached',
   level: 5,
@@ -101,7 +128,7 @@ const attachedCell: CellKind<readonly (readonly [listener: string, routes: numbe
     for (const [, route] of read.get(gatewayRoutes, key)?.entries() ?? []) {
       if (!read.get(validRouteCell, route)) continue;
       const { parents } = read.get(attachmentCell, route);
-      const names = new Set(parents.flatMap(({ gateway, sections }) => (gateway === key ? sections : [])));
+      const names = new Set(parents.flatMap(({ parent, sections }) => (parent === key ? sections : [])));
       for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     return [...counts];
@@ -128,41 +155,49 @@ const gatewayUnitsCell: CellKind<Output> = {
     const parsed = findGateway(read, key);
     const state = read.get(gatewayStateCell, key);
     if (state === null || parsed === null) return nothing;
-    const { object, source } = parsed;
-    const units = ownPorts(read, state, source);
-    const secure = state.listeners.flatMap((listener, index) => {
-      const { served, secrets } = listener;
-      return served?.scheme === 'https' && lostHostname(read, parsed, listener, index) === null
-        ? [{ served, secrets }]
-        : [];
-    });
-    for (const [unit, listeners] of Map.groupBy(secure, ({ served }) => served.unit)) {
-      const certificates = listeners.flatMap(({ served, secrets }) =>
-        listenerCertificates(read, served, secrets, source),
-      );
-      const content = {
-        ...ownerContent(unit, { rank: 1, createdAt: object?.createdAt ?? '', key }, []),
-        certificates: certificates.map((each) => each.unit.name),
-        serverNames: listeners.map(({ served }) => served.hostname),
-      };
-      units.push(
-        ...certificates,
-        emit('owner', `owner/Gateway/${key}/${listeners[0]?.served.port}`, content, [source]),
-      );
-    }
-    return { units, diagnostics: [] };
+    return {
+      units: [...ownPorts(read, state, parsed.source), ...certificateUnits(read, parsed, state.listeners)],
+      diagnostics: [],
+    };
   },
 };
 
+/** For each HTTPS port of a Gateway or ListenerSet: its certificates, and the owner that holds them. */
+export function certificateUnits(read: Reader, holder: Parsed, states: readonly ListenerState[]): CompiledUnit[] {
+  const { object, source } = holder;
+  const { namespace, name } = source.origin;
+  const secure = states.flatMap((listener, index) => {
+    const { served, secrets } = listener;
+    const isSecure = served?.scheme === 'https' && lostHostname(read, holder, listener, index) === null;
+    return isSecure ? [{ served, secrets }] : [];
+  });
+  const precedence = { rank: 1, createdAt: object?.createdAt ?? '', key: `${namespace}/${name}` };
+  return [...Map.groupBy(secure, ({ served }) => served.unit)].flatMap(([unit, listeners]) => {
+    const certificates = listeners.flatMap(({ served, secrets }) =>
+      listenerCertificates(read, served, secrets, source),
+    );
+    const content = {
+      ...ownerContent(unit, precedence, []),
+      certificates: certificates.map((each) => each.unit.name),
+      serverNames: listeners.map(({ served }) => served.hostname),
+    };
+    return [
+      ...certificates,
+      emit('owner', `owner/${keyOf(source.origin)}/${listeners[0]?.served.port}`, content, [source]),
+    ];
+  });
+}
+
 function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUnit[] {
   const units = new Map<number, CompiledUnit>();
-  for (const { served, bindPort, clients } of state.listeners) {
+  const listeners = allListeners(state);
+  for (const { served, bindPort, clients } of listeners) {
     if (served?.placement.kind !== 'separate' || bindPort === null || units.has(bindPort)) continue;
     const inherited = ownPortSettings(read, served.scheme === 'https', clients);
     // Another fleet has other peers, which the flags of its proxies name.
     const settings =
       served.placement.fleet === defaultFleet ? inherited : { ...inherited, trustedPeers: '', proxyProtocolFrom: '' };
-    const content = listenerContent(bindPort, settings, defaultCertificate(state.listeners, served.port));
+    const content = listenerContent(bindPort, settings, defaultCertificate(listeners, served.port));
     units.set(bindPort, emit('listener', served.unit, { ...content, audience: served.placement.fleet }, [source]));
   }
   return [...units.values()];
@@ -189,7 +224,7 @@ export const gatewayPortCell: CellKind<Output> = {
     if (opened === null || source === undefined) return nothing;
     const port = Number(key);
     const { gateway, settings } = opened;
-    const listeners = read.get(gatewayStateCell, gateway)?.listeners ?? [];
+    const listeners = allListeners(read.get(gatewayStateCell, gateway) ?? { listeners: [], sets: {} });
     const certificate = settings.https ? (defaultCertificate(listeners, port) ?? namedDefault(read)) : null;
     const content = listenerContent(port, settings, certificate);
     return { units: [emit('listener', listenerOf(port, ''), content, [source])], diagnostics: [] };

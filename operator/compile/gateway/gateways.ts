@@ -1,27 +1,34 @@
-// Judges a Gateway and each of its listeners. Routes attach to the result (attach.ts), and gateway-units.ts turns it into
-// units and facts. The result does not depend on routes, nor on the content of a valid certificate.
+// Judges a Gateway, its listeners and those of its ListenerSets. Routes attach to the result (attach.ts), and gateway-units.ts
+// turns it into units and facts. The result does not depend on routes, nor on the content of a valid certificate.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { GatewayListener, GatewaySpec } from '#operator/resources/gateway/gateway.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { fleetInput } from '../fleet.ts';
 import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../gateway-facts.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { listenerOf } from '../port-settings.ts';
+import { isStrict } from '../tenancy/hosts.ts';
 import type { Placement, ServedListener } from './attachment.ts';
 import { classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
 import { secretsOf } from './listener-certificates.ts';
 import {
+  type Conflict,
   conflictOf,
+  conflictWithEarlier,
   type FieldFault,
   gatewayRefusal,
   kindsOf,
   listenerRefusal,
+  type Listeners,
+  narrowerThan,
   overlapOf,
-  siblingsOf,
 } from './listener-rules.ts';
+import { admittedSets, mostSetListeners } from './listener-sets.ts';
 import { gatewayOptions } from './options.ts';
 import { findGateway } from './port-settings.ts';
 import { allocatedPort, sharedPort, type WantedPort } from './ports.ts';
@@ -41,6 +48,21 @@ export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'>
   readonly placement: Placement;
   readonly listeners: readonly ListenerState[];
   readonly diagnostics: readonly Diagnostic[];
+  /** The ListenerSets that it admits, by object key. */
+  readonly sets: Readonly<Record<string, SetState>>;
+}
+
+export type SetState = Pick<GatewayState, 'listeners' | 'diagnostics'>;
+
+/** The Gateway or ListenerSet whose listeners are judged. */
+interface Holder extends Listeners {
+  readonly origin: Origin;
+  readonly diagnostics: Diagnostic[];
+  /** Those that can take hosts from its listeners. */
+  readonly rivals: Listeners;
+  readonly conflictOf: (listener: GatewayListener) => Conflict | null;
+  /** How many of its listeners are within the Gateway's limit. */
+  readonly room: number;
 }
 
 interface Judging {
@@ -76,12 +98,19 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
     const refused = spec.fault === null ? faultOf(refusal) : { reason: 'Invalid' as const, message: spec.fault };
     const isOpen = refused === undefined && obstacle === null;
     const judging: Judging = { read, origin, spec, placement, isOpen, diagnostics, validations: new Map() };
-    const listeners = spec.listeners.map((listener, index) => judge(judging, listener, `spec.listeners[${index}]`));
+    const { listeners, sets } = judgeAll(judging, admittedSets(read, parsed.object));
     const isWaiting =
-      isOpen && placement.kind === 'separate' && listeners.some((each) => isAccepted(each) && each.bindPort === null);
-    return { placement, refused, unserved: isWaiting ? waiting : faultOf(obstacle), listeners, diagnostics };
+      isOpen &&
+      placement.kind === 'separate' &&
+      allListeners({ listeners, sets }).some((each) => isAccepted(each) && each.bindPort === null);
+    return { placement, refused, unserved: isWaiting ? waiting : faultOf(obstacle), listeners, sets, diagnostics };
   },
 };
+
+/** Those of the Gateway first. */
+export function allListeners({ listeners, sets }: Pick<GatewayState, 'listeners' | 'sets'>): ListenerState[] {
+  return [...listeners, ...Object.values(sets).flatMap((set) => set.listeners)];
+}
 
 export function isAccepted({ facts }: ListenerState): boolean {
   return facts.refused === undefined && facts.conflict === undefined;
@@ -119,13 +148,48 @@ function obstacleOf(
   return { reason: 'AddressNotUsable', field: `spec.addresses[${index}].value`, message };
 }
 
-function judge(judging: Judging, listener: GatewayListener, at: string): ListenerState {
+function judgeAll(
+  judging: Judging,
+  admitted: readonly TypedObject<'ListenerSet'>[],
+): Pick<GatewayState, 'listeners' | 'sets'> {
   const { read, origin, spec, placement, diagnostics } = judging;
+  // The listeners that have their port and hostname, in the order of precedence.
+  const winners = { listeners: [...spec.listeners] };
+  const conflicts = new Map<GatewayListener, Conflict | null>();
+  for (const listener of admitted.flatMap((set) => set.spec.listeners).slice(0, mostSetListeners)) {
+    const conflict = conflictWithEarlier(listener, winners);
+    conflicts.set(listener, conflict);
+    if (conflict === null) winners.listeners.push(listener);
+  }
+  // With strict tenancy, a listener of one tenant must not take a host from the routes of another.
+  const isApart = placement.kind === 'shared' && admitted.length > 0 && isStrict(read);
+  const judged = (holder: Omit<Holder, 'rivals'>): ListenerState[] => {
+    const whole = { ...holder, rivals: isApart ? holder : winners };
+    return holder.listeners.map((listener, index) => judge(judging, whole, listener, index));
+  };
+  const own = { origin, diagnostics, listeners: spec.listeners, room: Infinity };
+  const listeners = judged({ ...own, conflictOf: (listener) => conflictOf(listener, spec) });
+  const sets: Record<string, SetState> = {};
+  let room = mostSetListeners;
+  for (const { kind, namespace, name, spec: stated } of admitted) {
+    const set = { origin: { kind, namespace, name }, diagnostics: [], listeners: stated.listeners, room };
+    const states = judged({ ...set, conflictOf: (listener) => conflicts.get(listener) ?? null });
+    sets[keyOf(set.origin)] = { listeners: states, diagnostics: set.diagnostics };
+    room -= states.length;
+  }
+  return { listeners, sets };
+}
+
+function judge(judging: Judging, holder: Holder, listener: GatewayListener, index: number): ListenerState {
+  const { read, placement } = judging;
+  const { origin, diagnostics } = holder;
+  const at = `spec.listeners[${index}]`;
   const { name, port, hostname = '' } = listener;
   const https = listener.protocol === 'HTTPS';
   const clients = https ? validationOf(judging, port) : noValidation;
-  const conflict = conflictOf(listener, spec);
-  const invalid = listenerRefusal(listener) ?? (lacksAuthority(clients) ? noAuthority : null);
+  const conflict = holder.conflictOf(listener);
+  const unsupported = conflict !== null && origin.kind === 'ListenerSet' ? null : listenerRefusal(listener);
+  const invalid = index >= holder.room ? tooMany : (unsupported ?? (lacksAuthority(clients) ? noAuthority : null));
   const bound = invalid === null && conflict === null ? bind(judging, { port, https, clients }) : unbound;
   const refused = invalid ?? bound.refused;
   const kinds = kindsOf(listener);
@@ -145,17 +209,31 @@ function judge(judging: Judging, listener: GatewayListener, at: string): Listene
     refused: faultOf(refused),
     conflict: faultOf(conflict),
     unresolved: first === undefined ? faultOf(kinds.fault) : { reason: first.reason, message: first.finding.message },
-    overlap: conflict === null ? overlapOf(listener, spec) : undefined,
+    overlap: conflict === null ? overlapOf(listener, holder) : undefined,
   };
   const { unit, bindPort } = bound;
-  const gateway = `${origin.namespace}/${origin.name}`;
-  const siblings = [...new Set(siblingsOf(listener, spec).map((other) => other.hostname ?? ''))];
   const served: ServedListener | null =
     unit === null || (https && secrets.length === 0)
       ? null
-      : { gateway, name, placement, unit, port, scheme: https ? 'https' : 'http', hostname, siblings };
+      : {
+          gateway: `${judging.origin.namespace}/${judging.origin.name}`,
+          parent: keyOf(origin),
+          name: origin.kind === 'Gateway' ? name : `${keyOf(origin)}/${name}`,
+          placement,
+          unit,
+          port,
+          scheme: https ? 'https' : 'http',
+          hostname,
+          narrower: narrowerThan(listener, holder.rivals),
+        };
   return { spec: listener, facts, served, bindPort, clients, secrets };
 }
+
+const tooMany: FieldFault<ListenerRefusal> = {
+  reason: 'TooManyListeners',
+  field: 'name',
+  message: `older ListenerSets of the Gateway already have ${mostSetListeners} listeners, which is the limit; use another Gateway`,
+};
 
 const noAuthority: FieldFault<ListenerRefusal> = {
   reason: 'NoValidCACertificate',

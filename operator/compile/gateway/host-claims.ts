@@ -1,17 +1,18 @@
-// The hosts that routes and Gateways claim under `tenancy: strict`. A route claims its hostnames. A Gateway claims those of
-// its listeners for the routes that it allows, but no wildcards: below them, each route holds its own name.
+// The hosts that routes and Gateways claim under `tenancy: strict`. A route claims its hostnames. A Gateway or ListenerSet
+// claims those of its listeners for the routes that it allows, but no wildcards: below them, each route holds its own name.
 
 import type { HostMatch, Origin } from '#proxy/contract/units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { CellKind, Reader } from '../graph.ts';
-import { find, objects } from '../inputs.ts';
-import { gatewayOf } from './claims.ts';
+import { objects } from '../inputs.ts';
+import { parentOf } from './claims.ts';
 import { classOf } from './classes.ts';
 import { hostMatchOf } from './hostnames.ts';
+import { admits, gatewayBehind } from './listener-sets.ts';
 
 export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
   if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') return object.spec.hostnames.map(hostMatchOf);
-  if (object.kind !== 'Gateway') return [];
+  if (object.kind !== 'Gateway' && object.kind !== 'ListenerSet') return [];
   return object.spec.listeners
     .map(({ hostname = '' }) => hostMatchOf(hostname))
     .filter((match) => match?.kind === 'exact');
@@ -19,21 +20,23 @@ export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
 
 /** Claims only count on the ports that Ingresses have too. */
 export function isOnSharedPorts(read: Reader, { kind, namespace, name }: Origin): boolean {
-  const gateways =
-    kind === 'Gateway' ? [`${namespace}/${name}`] : read.get(parentsCell, `${kind}/${namespace}/${name}`);
-  return gateways.some((gateway) => read.get(isSharedCell, gateway));
+  const key = `${kind}/${namespace}/${name}`;
+  const parents = kind === 'Gateway' || kind === 'ListenerSet' ? [key] : read.get(parentsCell, key);
+  return parents.some((parent) => read.get(isSharedCell, parent));
 }
 
-/** Key: `namespace/name` of a Gateway. */
+/** Key: the object key of a Gateway or ListenerSet. */
 const isSharedCell: CellKind<boolean> = {
   name: 'gateway-is-shared',
   level: 1,
   same: (before, after) => before === after,
   compute(key, read) {
-    const [namespace = '', name = ''] = key.split('/');
-    const className = find(read, 'Gateway', namespace, name)?.object?.spec.gatewayClassName;
-    const found = className === undefined ? null : classOf(read, className);
-    return found?.state === 'ours' && found.placement.kind === 'shared';
+    const gateway = read.get(objects, `Gateway/${gatewayBehind(read, key)}`)?.object;
+    if (gateway?.kind !== 'Gateway') return false;
+    const set = read.get(objects, key)?.object;
+    if (set?.kind === 'ListenerSet' && !admits(read, gateway, set)) return false;
+    const found = classOf(read, gateway.spec.gatewayClassName);
+    return found.state === 'ours' && found.placement.kind === 'shared';
   },
 };
 
@@ -45,6 +48,6 @@ const parentsCell: CellKind<readonly string[]> = {
   compute(key, read) {
     const object = read.get(objects, key)?.object;
     if (object?.kind !== 'HTTPRoute' && object?.kind !== 'GRPCRoute') return [];
-    return object.spec.parentRefs.flatMap((reference) => gatewayOf(reference, object.namespace) ?? []);
+    return object.spec.parentRefs.flatMap((reference) => parentOf(reference, object.namespace) ?? []);
   },
 };

@@ -77,8 +77,7 @@ export function listenerCertificates(
 }
 
 /** The names of a certificate that belong to the listener, and not to a more specific one on its port. */
-function namesFor({ hostname, siblings }: ServedListener, names: readonly string[]): string[] {
-  const narrower = siblings.filter((other) => other !== hostname && covers(hostname, other));
+function namesFor({ hostname, narrower }: ServedListener, names: readonly string[]): string[] {
   const wildcard = hostname.replace(/^[^.]+/, '*');
   const own = names.map((name) => (name === wildcard ? hostname : name));
   return [...new Set(own)].filter((name) => covers(hostname, name) && !narrower.some((other) => covers(other, name)));

@@ -8,6 +8,12 @@ import { covers } from './hostnames.ts';
 /** A fault and the field that causes it. */
 export type FieldFault<Reason extends string> = Fault<Reason> & { readonly field: string };
 
+export interface Listeners {
+  readonly listeners: readonly GatewayListener[];
+}
+
+export type Conflict = FieldFault<'HostnameConflict' | 'ProtocolConflict'>;
+
 const routeKinds = ['HTTPRoute', 'GRPCRoute'];
 
 function speaksHttp({ protocol }: GatewayListener): boolean {
@@ -58,15 +64,12 @@ function unsupported(field: string, message: string): FieldFault<ListenerRefusal
 }
 
 /** The other listeners on the same port. Those with an unsupported protocol never conflict. */
-export function siblingsOf(listener: GatewayListener, { listeners }: GatewaySpec): readonly GatewayListener[] {
+function siblingsOf(listener: GatewayListener, { listeners }: Listeners): readonly GatewayListener[] {
   return listeners.filter((other) => other !== listener && other.port === listener.port && speaksHttp(other));
 }
 
 /** The specification forbids picking a winner, so all listeners of a conflict are refused. */
-export function conflictOf(
-  listener: GatewayListener,
-  spec: GatewaySpec,
-): FieldFault<'HostnameConflict' | 'ProtocolConflict'> | null {
+export function conflictOf(listener: GatewayListener, spec: Listeners): Conflict | null {
   if (!speaksHttp(listener)) return null;
   const { port, protocol, hostname } = listener;
   const siblings = siblingsOf(listener, spec);
@@ -81,7 +84,30 @@ export function conflictOf(
   return { reason: 'HostnameConflict', field: 'hostname', message };
 }
 
-export function overlapOf(listener: GatewayListener, spec: GatewaySpec): ListenerFacts['overlap'] {
+/** A listener of a ListenerSet loses to an earlier one. Its name is not told, because it may belong to another tenant. */
+export function conflictWithEarlier(listener: GatewayListener, earlier: Listeners): Conflict | null {
+  const { port, protocol, hostname } = listener;
+  // UDP has ports of its own.
+  const siblings = protocol === 'UDP' ? [] : siblingsOf(listener, earlier);
+  const different = siblings.find((other) => other.protocol !== protocol);
+  if (different !== undefined) {
+    const message = `port ${port} is ${different.protocol} in the Gateway or an older ListenerSet; use that protocol, or another port`;
+    return { reason: 'ProtocolConflict', field: 'protocol', message };
+  }
+  if (!siblings.some((other) => other.hostname === hostname)) return null;
+  const message = `the Gateway or an older ListenerSet already has port ${port} and ${hostname === undefined ? 'no hostname' : `hostname ${hostname}`}; change the hostname or port`;
+  return { reason: 'HostnameConflict', field: 'hostname', message };
+}
+
+/** The hostnames that other listeners on the same port take from this one. */
+export function narrowerThan(listener: GatewayListener, spec: Listeners): string[] {
+  const { hostname: own = '' } = listener;
+  if (own !== '' && !own.startsWith('*')) return [];
+  const others = siblingsOf(listener, spec).map(({ hostname = '' }) => hostname);
+  return [...new Set(others.filter((other) => other !== own && covers(own, other)))];
+}
+
+export function overlapOf(listener: GatewayListener, spec: Listeners): ListenerFacts['overlap'] {
   if (listener.protocol !== 'HTTPS') return undefined;
   const { hostname: own = '', port } = listener;
   const other = siblingsOf(listener, spec).find(({ hostname = '' }) => covers(own, hostname) || covers(hostname, own));

@@ -1,5 +1,5 @@
-// With `tenancy: strict`, a shared Gateway must not choose the certificate for a host that another namespace holds, unless
-// the holder is a route that names this Gateway.
+// With `tenancy: strict`, a shared Gateway or its ListenerSet must not choose the certificate for a host that another
+// namespace holds, unless the holder is a route that names it.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -15,7 +15,7 @@ import { hostMatchOf } from './hostnames.ts';
 /** Null if the listener may serve its certificates. `index`: its position in the spec. */
 export function lostHostname(
   read: Reader,
-  { object: gateway, source: { origin: object } }: Parsed<'Gateway'>,
+  { object: gateway, source: { origin: object } }: Parsed,
   { served }: ListenerState,
   index: number,
 ): Diagnostic | null {
@@ -25,7 +25,7 @@ export function lostHostname(
   const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
   const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);
   if (holder === null) return null;
-  if (read.get(attachmentCell, keyOf(holder)).parents.some((parent) => parent.gateway === served.gateway)) return null;
+  if (read.get(attachmentCell, keyOf(holder)).parents.some(({ parent }) => parent === served.parent)) return null;
   const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), `spec.listeners[${index}].hostname`);
   return found === null ? null : { ...found, message: found.message.replace(name, served.hostname) };
 }

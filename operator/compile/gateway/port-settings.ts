@@ -12,6 +12,7 @@ import { gatewayPorts } from './claims.ts';
 import { classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
 import { conflictOf, gatewayRefusal, listenerRefusal } from './listener-rules.ts';
+import { setListeners } from './listener-sets.ts';
 
 /** `key`: `namespace/name`. */
 export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null {
@@ -42,9 +43,8 @@ export function portOfGateways(read: Reader, port: string): { gateway: string; s
     const { spec } = object;
     if (classOf(read, spec.gatewayClassName).state !== 'ours' || gatewayRefusal(spec) !== null) continue;
     if (spec.addresses.some(({ value }) => value !== '')) continue;
-    const listener = spec.listeners.find(
-      (each) => String(each.port) === port && listenerRefusal(each) === null && conflictOf(each, spec) === null,
-    );
+    const all = [...spec.listeners.filter((each) => conflictOf(each, spec) === null), ...setListeners(read, object)];
+    const listener = all.find((each) => String(each.port) === port && listenerRefusal(each) === null);
     if (listener === undefined) continue;
     const https = listener.protocol === 'HTTPS';
     const clients = https ? clientValidationOf(read, source.origin, spec, listener.port) : noValidation;

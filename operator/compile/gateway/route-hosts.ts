@@ -3,6 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import type { Reader } from '../graph.ts';
 import { serverBefore } from '../hosts.ts';
 import { anyHost } from '../ingress/claims.ts';
@@ -43,7 +44,7 @@ interface Hosted {
 
 export function hostVerdict(read: Reader, hosted: Hosted): HostVerdict {
   const { listener, hostname } = hosted;
-  const narrower = listener.siblings.filter((other) => other !== listener.hostname && covers(listener.hostname, other));
+  const { narrower } = listener;
   if (narrower.some((other) => covers(other, hostname))) return { share: null, diagnostics: [] };
   const except = narrower.filter((other) => covers(hostname, other)).toSorted();
   const alone = { except, yielding: [], closed: false };
@@ -73,8 +74,8 @@ function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
     { object: origin, order: seniority(origin, route.createdAt) },
     areaOf(match) ?? '',
   );
-  // A Gateway shares its hosts with the routes that it allows.
-  if (holder?.kind === 'Gateway' && `${holder.namespace}/${holder.name}` === listener.gateway) return null;
+  // A Gateway or ListenerSet shares its hosts with the routes that it allows.
+  if (holder !== null && keyOf(holder) === listener.parent) return null;
   return hostRefusal(read, { object: origin, createdAt: route.createdAt }, match, fieldOf(hosted));
 }
 

@@ -163,9 +163,11 @@ function factsOf(
   mesh: MeshRoute | null,
 ): RouteFacts {
   const problems = [...actions.problems, ...(mesh?.problems ?? [])];
-  const gateways = attachment.parents.map(({ index, reason, message }) =>
-    reason === 'Accepted' ? { index } : { index, refused: { reason, message } },
-  );
+  const gateways = attachment.parents.map(({ index, gateway, parent, reason, message }) => ({
+    index,
+    ...(parent.startsWith('Gateway/') ? {} : { gateway }),
+    ...(reason === 'Accepted' ? {} : { refused: { reason, message } }),
+  }));
   const { fault, rules } = route.spec;
   const { matches, diagnostics } = matchesOf(route);
   const invalid = problems.filter((problem) => problem.type === 'Accepted');

@@ -155,6 +155,6 @@ function mayShare(read: Reader, object: Origin, holder: Origin): boolean {
 /** An object of another class claims nothing here. */
 function isServed(read: Reader, object: Origin): boolean {
   const { kind, namespace, name } = object;
-  if (kind === 'HTTPRoute' || kind === 'GRPCRoute' || kind === 'Gateway') return isOnSharedPorts(read, object);
+  if (['HTTPRoute', 'GRPCRoute', 'Gateway', 'ListenerSet'].includes(kind)) return isOnSharedPorts(read, object);
   return kind !== 'Ingress' || read.get(servedCell, `Ingress/${namespace}/${name}`).served;
 }

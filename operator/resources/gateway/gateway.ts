@@ -30,7 +30,7 @@ const selectorSchema = z.strictObject({
     .default([]),
 });
 
-const listenerSchema = z.strictObject({
+export const listenerSchema = z.strictObject({
   name,
   hostname: hostname.optional().meta({ protects: true }),
   port,
@@ -83,10 +83,7 @@ export const gatewaySchema = z.strictObject({
     .strictObject({
       namespaces: z
         .strictObject({
-          from: z
-            .enum(['None', 'Same', 'All', 'Selector'])
-            .default('None')
-            .meta({ inactiveValues: ['Same', 'All', 'Selector'] }),
+          from: z.enum(['None', 'Same', 'All', 'Selector']).default('None'),
           selector: selectorSchema.optional(),
         })
         .prefault({}),

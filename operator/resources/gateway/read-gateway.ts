@@ -1,11 +1,12 @@
-// Reads Gateways and BackendTLSPolicies. An invalid one stays known: a Gateway to get its status, and a policy so that its
-// Services are not reached without TLS.
+// Reads Gateways, ListenerSets and BackendTLSPolicies. An invalid one stays known to get its status, and a policy also so that
+// its Services are not reached without TLS.
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { RawObject } from '../object.ts';
 import type { Reading } from '../read-pipeline.ts';
 import { backendTlsPolicySchema, type BackendTlsPolicySpec, policyTargetSchema } from './backend-tls-policy.ts';
 import { gatewaySchema, type GatewaySpec } from './gateway.ts';
+import { listenerSetSchema, type ListenerSetSpec, parentGatewaySchema } from './listener-set.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
 
 export function readGateway(spec: RawObject['spec']): Reading<GatewaySpec> {
@@ -15,6 +16,14 @@ export function readGateway(spec: RawObject['spec']): Reading<GatewaySpec> {
   const { gatewayClassName } = spec;
   if (typeof gatewayClassName !== 'string') return { value: null, findings };
   return { value: { gatewayClassName, listeners: [], addresses: [], fault }, findings };
+}
+
+export function readListenerSet(spec: RawObject['spec']): Reading<ListenerSetSpec> {
+  const { value, findings } = readStrictly(listenerSetSchema, spec, ['spec']);
+  const fault = faultOf(findings);
+  if (value !== null) return { value: { ...value, fault }, findings };
+  const [parentRef] = readableEntries(parentGatewaySchema, [spec['parentRef']]);
+  return { value: parentRef === undefined ? null : { parentRef, listeners: [], fault }, findings };
 }
 
 export function readBackendTlsPolicy(object: Pick<RawObject, 'spec' | 'namespace'>): Reading<BackendTlsPolicySpec> {

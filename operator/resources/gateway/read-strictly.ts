@@ -14,6 +14,7 @@ export interface StrictRead<T> {
 
 /** Unknown fields below these are errors. */
 const restricting: ReadonlySet<unknown> = new Set([
+  'allowedListeners',
   'allowedRoutes',
   'filters',
   'matches',

@@ -71,7 +71,9 @@ function linksOf({ spec, namespace }: RawObject, facts: RouteFacts): readonly Li
   const accepting = facts.parents.filter(
     ({ index, refused }) => refused === undefined && parentRefs[index]?.['kind'] !== 'Service',
   );
-  const gateways = new Set(accepting.map(({ index }) => nameOf(parentRefs[index] ?? {}, namespace)));
+  const gateways = new Set(
+    accepting.map(({ index, gateway }) => gateway ?? nameOf(parentRefs[index] ?? {}, namespace)),
+  );
   const refs = listOf(spec['rules']).flatMap((rule) => {
     const backends = listOf(rule['backendRefs']);
     const filters = [rule, ...backends].flatMap((each) => listOf(each['filters']));

@@ -1,7 +1,8 @@
 // Builds the `status` of an object of the Gateway API and compares it with the stored one. Pure; the time is passed in.
 //
 //   GatewayClass           {conditions, supportedFeatures}
-//   Gateway                {conditions, addresses, listeners: [{name, supportedKinds, attachedRoutes, conditions}]}
+//   Gateway                {conditions, addresses, attachedListenerSets, listeners: [{name, supportedKinds, attachedRoutes, conditions}]}
+//   ListenerSet            {conditions, listeners}
 //   HTTPRoute, GRPCRoute   {parents: [{parentRef, controllerName, conditions}]}
 //   BackendTLSPolicy       {ancestors: [{ancestorRef, controllerName, conditions}]}
 //
@@ -11,7 +12,7 @@
 import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
-import type { EntryStatus, GatewayDetails } from './describe.ts';
+import type { EntryStatus, GatewayDetails, ListenerStatus } from './describe.ts';
 import { gatewayGroup, listOf } from './values.ts';
 
 export interface Stored {
@@ -47,26 +48,51 @@ export function gatewayBody(
 ): Mapping | null {
   const conditions = timed([...gateway.conditions.map(inTermsOfGateways), ...gateway.notices], present, now);
   const addresses = gateway.addresses.slice(0, mostAddresses);
+  const { listeners, isStored } = listenersBody(gateway.listeners, { present, now });
+  const { attachedSets = 0 } = gateway;
+  // CRDs without ListenerSet lack the field.
+  const sets = attachedSets === 0 ? {} : { attachedListenerSets: attachedSets };
+  const same =
+    isStored &&
+    hasConditions(present, conditions) &&
+    sameValue(listOf(present['addresses']), addresses) &&
+    (present['attachedListenerSets'] ?? 0) === attachedSets;
+  return same ? null : { conditions, addresses, listeners, ...sets };
+}
+
+export function listenerSetBody(
+  stated: readonly Condition[],
+  statuses: readonly ListenerStatus[],
+  stored: Stored,
+): Mapping | null {
+  const conditions = timed(stated.map(inTermsOfGateways), stored.present, stored.now);
+  const { listeners, isStored } = listenersBody(statuses, stored);
+  // It loses its listeners without a new generation if the Gateway no longer allows it.
+  const same =
+    isStored &&
+    hasConditions(stored.present, conditions) &&
+    listOf(stored.present['listeners']).length === listeners.length;
+  return same ? null : { conditions, listeners };
+}
+
+function listenersBody(statuses: readonly ListenerStatus[], { present, now }: Stored) {
   const before = new Map(listOf(present['listeners']).map((listener) => [listener['name'], listener]));
-  const listeners = gateway.listeners.map((listener) => ({
+  const listeners = statuses.map((listener) => ({
     name: listener.name,
     supportedKinds: listener.supportedKinds.map((kind) => ({ group: gatewayGroup, kind })),
     attachedRoutes: listener.attachedRoutes,
     conditions: timed(listener.conditions.map(inTermsOfGateways), before.get(listener.name) ?? {}, now),
   }));
-  // A listener that is gone needs no check: its removal changed the generation of every condition.
-  const same =
-    hasConditions(present, conditions) &&
-    sameValue(listOf(present['addresses']), addresses) &&
-    listeners.every((listener) => {
-      const stored = before.get(listener.name) ?? {};
-      return (
-        stored['attachedRoutes'] === listener.attachedRoutes &&
-        sameValue(listOf(stored['supportedKinds']), listener.supportedKinds) &&
-        hasConditions(stored, listener.conditions)
-      );
-    });
-  return same ? null : { conditions, addresses, listeners };
+  // A listener that is gone from the spec needs no check: its removal changed the generation of every condition.
+  const isStored = listeners.every((listener) => {
+    const stored = before.get(listener.name) ?? {};
+    return (
+      stored['attachedRoutes'] === listener.attachedRoutes &&
+      sameValue(listOf(stored['supportedKinds']), listener.supportedKinds) &&
+      hasConditions(stored, listener.conditions)
+    );
+  });
+  return { listeners, isStored };
 }
 
 const ownReasons: ReadonlySet<string> = new Set([
@@ -75,6 +101,12 @@ const ownReasons: ReadonlySet<string> = new Set([
   'NoResources',
   'AddressNotAssigned',
   'AddressNotUsable',
+  // Only ListenerSets and their listeners have these.
+  'NotAllowed',
+  'ParentNotAccepted',
+  'ListenersNotValid',
+  'HostnameConflict',
+  'ProtocolConflict',
 ]);
 
 /** The specification has fewer reasons for Programmed than we have. The message keeps the detail. */

@@ -2,13 +2,15 @@
 // form of our own kinds, which the terminal, `top` and the console show.
 
 import type { Mapping } from '#proxy/primitives/mapping.ts';
-import type {
-  ClassFacts,
-  Fault,
-  GatewayFacts,
-  ListenerFacts,
-  PolicyFacts,
-  RouteFacts,
+import {
+  type ClassFacts,
+  type Fault,
+  type GatewayFacts,
+  isUsable,
+  type ListenerFacts,
+  type ListenerSetFacts,
+  type PolicyFacts,
+  type RouteFacts,
 } from '#operator/compile/gateway-facts.ts';
 import {
   type Condition,
@@ -22,10 +24,14 @@ import type { WantedUnits } from '#operator/status/unit-index.ts';
 export type GatewayApiStatus =
   | { readonly kind: 'class'; readonly ownAddresses: boolean }
   | GatewayDetails
+  | { readonly kind: 'listenerSet'; readonly listeners: readonly ListenerStatus[] }
   /** The entries of a route or a policy, in a list that other controllers write to as well. */
   | { readonly kind: 'parents' | 'ancestors'; readonly entries: readonly EntryStatus[] };
 
-export interface GatewayDetails {
+/** A Gateway or a ListenerSet. */
+type HolderFacts = GatewayFacts | ListenerSetFacts;
+
+export interface GatewayDetails extends Pick<GatewayFacts, 'attachedSets'> {
   readonly kind: 'gateway';
   readonly ownAddresses: boolean;
   /** Conditions besides those of the summary. */
@@ -58,10 +64,28 @@ export function describeGateway(facts: GatewayFacts, input: ConditionInput): Des
   const unresolved = facts.unresolved ?? aboutListeners(facts, 'ListenersNotResolved', (each) => each.unresolved);
   const notices =
     facts.insecureFrontend === true ? [condition('InsecureFrontendValidationMode', 'True', insecure, generation)] : [];
+  const sets = facts.attachedSets === undefined ? {} : { attachedSets: facts.attachedSets };
   return {
     conditions: [accepted, unless(unresolved, 'ResolvedRefs', generation), gatewayProgrammed(facts, listeners, input)],
-    gatewayApi: { kind: 'gateway', ownAddresses: facts.ownAddresses, notices, listeners },
+    gatewayApi: { kind: 'gateway', ownAddresses: facts.ownAddresses, notices, listeners, ...sets },
   };
+}
+
+/** Unlike a Gateway, it needs a listener with a certificate, and Programmed repeats the reason of a refusal. */
+export function describeListenerSet(facts: ListenerSetFacts, input: ConditionInput): Description {
+  const { generation } = input;
+  const listeners = facts.listeners.map((listener) => describeListener(listener, facts, input));
+  const invalid = aboutListeners(facts, 'ListenersNotValid', (each) =>
+    isUsable(each) ? undefined : (refusalOf(each) ?? each.unresolved),
+  );
+  const refused = facts.refused ?? (facts.listeners.some(isUsable) ? undefined : invalid);
+  const accepted =
+    refused === undefined && invalid !== undefined
+      ? condition('Accepted', 'True', invalid, generation)
+      : unless(refused, 'Accepted', generation);
+  const runs =
+    refused === undefined ? gatewayProgrammed(facts, listeners, input) : unless(refused, 'Programmed', generation);
+  return { conditions: [accepted, runs], gatewayApi: { kind: 'listenerSet', listeners } };
 }
 
 const insecure = {
@@ -69,7 +93,7 @@ const insecure = {
   message: 'The mode AllowInsecureFallback accepts clients without a valid certificate.',
 };
 
-function describeListener(listener: ListenerFacts, gateway: GatewayFacts, input: ConditionInput): ListenerStatus {
+function describeListener(listener: ListenerFacts, gateway: HolderFacts, input: ConditionInput): ListenerStatus {
   const { name, supportedKinds, attachedRoutes, conflict, overlap, unresolved } = listener;
   const { generation } = input;
   const conditions = [
@@ -88,8 +112,9 @@ function refusalOf({ refused, conflict }: ListenerFacts): Fault<string> | undefi
   return refused ?? conflict;
 }
 
-function listenerProgrammed(listener: ListenerFacts, gateway: GatewayFacts, input: ConditionInput): Condition {
-  const { unit } = listener;
+function listenerProgrammed(listener: ListenerFacts, gateway: HolderFacts, input: ConditionInput): Condition {
+  const { unit, conflict } = listener;
+  if (gateway.kind === 'listenerSet' && conflict !== undefined) return unless(conflict, 'Programmed', input.generation);
   const fault = gateway.refused ?? refusalOf(listener) ?? (unit === null ? listener.unresolved : undefined);
   if (fault !== undefined) return notServed(fault.message, input.generation);
   if (unit !== null) return running(new Map([[unit, input.units.get(unit) ?? null]]), input);
@@ -106,7 +131,7 @@ function gatewayAccepted(facts: GatewayFacts, generation: number): Condition {
 
 /** The first fault among the listeners, as a fault of the Gateway. */
 function aboutListeners(
-  { listeners }: GatewayFacts,
+  { listeners }: HolderFacts,
   reason: string,
   faultOf: (listener: ListenerFacts) => Fault<string> | undefined,
 ): Fault<string> | undefined {
@@ -117,16 +142,14 @@ function aboutListeners(
 }
 
 /** One listener that runs is enough: the others have conditions of their own. */
-function gatewayProgrammed(
-  facts: GatewayFacts,
-  listeners: readonly ListenerStatus[],
-  input: ConditionInput,
-): Condition {
+function gatewayProgrammed(facts: HolderFacts, listeners: readonly ListenerStatus[], input: ConditionInput): Condition {
   if (facts.refused !== undefined) return notServed(facts.refused.message, input.generation);
   const all = listeners.flatMap(({ conditions }) =>
     conditions.filter(({ type }) => type === conditionTypes.programmed),
   );
-  const valid = all.filter(({ reason }) => reason !== conditionReasons.refused);
+  const valid = all.filter(
+    ({ reason }, at) => reason !== conditionReasons.refused && facts.listeners[at]?.conflict === undefined,
+  );
   const [first] = valid;
   if (first === undefined) return notServed('None of the listeners can be served.', input.generation);
   if (facts.unserved !== undefined) return unless(facts.unserved, 'Programmed', input.generation);

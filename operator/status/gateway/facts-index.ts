@@ -10,6 +10,7 @@ import {
   describeClass,
   describeForeign,
   describeGateway,
+  describeListenerSet,
   describePolicy,
   describeRoute,
   type Description,
@@ -19,7 +20,7 @@ import { gatewayApiKinds, listOf } from './values.ts';
 export class FactsIndex {
   private readonly objects = new Map<string, RawObject>();
   private readonly facts = new Map<string, GatewayApiFacts>();
-  /** Listener unit → keys of Gateways. A port that several objects share does not name them as origins. */
+  /** Listener unit → keys of Gateways and ListenerSets. A port that several objects share does not name them as origins. */
   private readonly gateways = new Map<string, Set<string>>();
   private readonly ancestors = new Ancestors();
 
@@ -65,6 +66,8 @@ export class FactsIndex {
         return describeClass(facts, input.generation);
       case 'gateway':
         return describeGateway(facts, input);
+      case 'listenerSet':
+        return describeListenerSet(facts, input);
       case 'route':
         return describeRoute(facts, listOf(this.objects.get(key)?.spec['parentRefs']), input);
       case 'policy':
@@ -85,5 +88,7 @@ export class FactsIndex {
 }
 
 function unitsOf(facts: GatewayApiFacts | null | undefined): readonly string[] {
-  return facts?.kind === 'gateway' ? facts.listeners.flatMap(({ unit }) => unit ?? []) : [];
+  return facts?.kind === 'gateway' || facts?.kind === 'listenerSet'
+    ? facts.listeners.flatMap(({ unit }) => unit ?? [])
+    : [];
 }

@@ -8,6 +8,7 @@ export const gatewayGroup = 'gateway.networking.k8s.io';
 export const gatewayApiKinds: ReadonlySet<string> = new Set([
   'GatewayClass',
   'Gateway',
+  'ListenerSet',
   'HTTPRoute',
   'GRPCRoute',
   'BackendTLSPolicy',

@@ -12,6 +12,7 @@ import {
   entriesBody,
   type GatewayAddress,
   gatewayBody,
+  listenerSetBody,
   type Stored,
 } from '#operator/status/gateway/body.ts';
 import { type GatewayDetails, unless } from '#operator/status/gateway/describe.ts';
@@ -66,6 +67,9 @@ export function gatewayApiWrite(
   const { gatewayApi: details, conditions, object } = status;
   const stored = { present, now: kit.now };
   if (details?.kind === 'gateway') return gatewayWrite(status, details, { ...stored, owned }, kit);
+  if (details?.kind === 'listenerSet') {
+    return writeOf(listenerSetBody(conditions, details.listeners, stored), doubtAbout(conditions));
+  }
   if (details?.kind === 'class') {
     const generation = conditions[0]?.observedGeneration ?? 0;
     const verdict = kit.bundle === undefined ? 'unknown' : kit.bundle.verdict;
@@ -74,7 +78,7 @@ export function gatewayApiWrite(
     const features = kit.listsFeatures ? supportedFeatures(details.ownAddresses) : null;
     return writeOf(classBody([...conditions, ...version], features, stored), 'none');
   }
-  if (object.kind === 'Gateway' || object.kind === 'GatewayClass') {
+  if (['Gateway', 'GatewayClass', 'ListenerSet'].includes(object.kind)) {
     return owned ? { body: null, id: '', doubt: 'missing' } : null;
   }
   const list = object.kind === 'BackendTLSPolicy' ? 'ancestors' : 'parents';

@@ -37,6 +37,12 @@ export const gatewayDiagnostics = {
     cause: 'A certificate, a CA for clients or a kind of route is missing, invalid or not supported.',
     remedy: 'Correct the reference, or the object that it names.',
   },
+  ListenerSetNotAttached: {
+    severity: 'error',
+    title: 'Gateway does not accept the ListenerSet',
+    cause: "The Gateway is invalid, or its `allowedListeners` does not include the ListenerSet's namespace.",
+    remedy: 'Correct the Gateway, or name another one in `parentRef`.',
+  },
   RouteNotAttached: {
     severity: 'error',
     title: 'Gateway does not accept the route',
@@ -45,7 +51,7 @@ export const gatewayDiagnostics = {
   },
   ParentNotServed: {
     severity: 'warning',
-    title: 'Parent of a route is not served',
+    title: 'Parent of a route or ListenerSet is not served',
     cause: 'The route has no parent, its Gateway does not exist, or the listeners that accept it have errors.',
     remedy: 'Create or correct the Gateway, or name another one in `parentRefs`.',
   },
