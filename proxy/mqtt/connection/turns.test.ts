@@ -15,7 +15,7 @@ it('writes briefly in a quiet thread, and longer when other work takes its time'
   for (let count = 0; count < 56; count++) turns.writeLater({ flush });
   const perTurn: number[] = [];
   for (const othersMs of [50, 0, 1, 50]) {
-    now += othersMs;
+    turns.readLater({ takeTurn: () => void (now += othersMs) });
     writes = 0;
     await nextTurn();
     perTurn.push(writes);

@@ -4,7 +4,7 @@
 
 /** About 500 small packets, or 128 KiB. */
 const workPerTurn = 512;
-/** A backlog of writes gets as much time as the rest of the thread took since the last turn, within these bounds. */
+/** A backlog of writes gets as much time as all other work took since the last turn, within these bounds. */
 const writingMs = { least: 0.2, most: 2 };
 
 export class Turns {
@@ -41,11 +41,10 @@ export class Turns {
   }
 
   readonly #run = (): void => {
-    const othersMs = performance.now() - this.#yieldedAt;
     this.#work = workPerTurn;
     for (let left = this.#readers.length; left > 0 && !this.exhausted; left--) this.#readers.shift()?.takeTurn();
     let now = performance.now();
-    const end = now + Math.min(Math.max(othersMs, writingMs.least), writingMs.most);
+    const end = now + Math.min(Math.max(now - this.#yieldedAt, writingMs.least), writingMs.most);
     for (let left = this.#writers.length; left > 0 && now < end; left--) {
       this.#writers.shift()?.flush();
       now = performance.now();
