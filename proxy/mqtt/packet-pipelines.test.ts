@@ -117,6 +117,11 @@ describe('the request of a packet', () => {
     expect(header('content-type', { type: 'Publish', message: broken })).toBe('application/octet-stream');
   });
 
+  it('gives templates the name in the certificate', () => {
+    const peer = { ...device().peer, certificate: { commonName: 'lamp 1', subject: 'CN=lamp 1' } };
+    expect(packetContext(device({ peer }), { type: 'Connect' }).data['mqtt']).toMatchObject({ commonName: 'lamp 1' });
+  });
+
   it.each([
     ['ada', 'a:b', `Basic ${btoa('ada:a:b')}`],
     ['ada:a', 'b', undefined],
