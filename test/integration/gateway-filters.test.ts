@@ -1,6 +1,8 @@
 // What the rules of an HTTPRoute do with a request: filters, timeouts, retries, and Pipelines as filters.
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { once } from 'node:events';
+import { createServer, get as httpGet, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Answer, get, post } from '#test/support/answers.ts';
@@ -161,6 +163,10 @@ beforeAll(async () => {
   for (const name of Object.keys(seen)) {
     const at = await reservePort();
     const origin = rest.use(createServer((...call) => void respond(name, ...call)).listen(at, '127.0.0.1'));
+    origin.on('upgrade', (_, socket) => {
+      socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
+      socket.on('error', () => {}).pipe(socket);
+    });
     rest.defer(() => origin.closeAllConnections());
     services.push(...service(name, at));
   }
@@ -249,6 +255,16 @@ describe('timeouts and retries', () => {
     await expect(response.text()).rejects.toThrow('terminated');
   });
 
+  it('do not end a WebSocket', async () => {
+    const headers = { connection: 'Upgrade', upgrade: 'websocket' };
+    const asked = httpGet({ host: '127.0.0.1', port, path: '/trickle', headers, agent: false });
+    const [, socket] = (await once(asked, 'upgrade')) as [IncomingMessage, Socket];
+    // This takes as long as the timeout, and began later.
+    expect((await ask('/trickle?hang')).status).toBe(504);
+    socket.end('still open');
+    expect(await text(socket)).toBe('still open');
+  });
+
   it('let a body finish within a timeout that is longer than any timer', async () => {
     expect(await (await fetch(`http://127.0.0.1:${port}/patient?trickle=50`)).text()).toMatch(/\.end$/);
   });
@@ -321,6 +337,12 @@ describe('a Pipeline as ExtensionRef', () => {
     for (let i = 0; i < 40; i++) expect((await ask('/cached-backends', password)).status).toBe(200);
     expect(['shop', 'shadow'].map((name) => requestsFor('/cached-backends', name).length)).toEqual([1, 1]);
     expect((await ask('/cached-backends')).status).toBe(401);
+    const pipelineKey = { kind: 'Pipeline', namespace: 'default', name: 'any-cache' };
+    const purge = { id: crypto.randomUUID(), time: new Date().toISOString(), selectors: [{ all: true as const }] };
+    expect(await world.control.purges.run(pipelineKey, purge)).toMatchObject({
+      caches: true,
+      purged: 2,
+    });
   });
 
   it('calls a function', async () => {
