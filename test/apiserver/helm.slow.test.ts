@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { clientFor, startApiServer, type OwnApiServer } from '#test/support/api-server.ts';
 import { chartFolder, helm, helmProgram, type ChartObject } from '#test/support/chart.ts';
+import { until } from '#test/support/fleet.ts';
 
 const crdPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const bundle = 'easegress.megaease.com/bundle-version';
@@ -95,7 +96,12 @@ describe('releases', () => {
       const lists = (await Promise.all(asked)) as { items: readonly ChartObject[] }[];
       return lists.flatMap(({ items }) => items.map(({ kind }) => kind));
     };
-    await install('easegress', 'zero', ...flags);
+    // `--wait` would wait for Pods, so the hook can run before a busy API server serves the CRDs.
+    await install('easegress', 'zero', ...flags).catch(async (error: unknown) => {
+      if (!String(error).includes('no matches for kind')) throw error;
+      await until('the CRDs are served', () => kinds().then(Boolean, () => false));
+      await upgrade('easegress', 'zero', ...flags);
+    });
     expect(await kinds()).toEqual(Object.keys(specs));
     await upgrade('easegress', 'zero', ...flags);
     expect(await kinds()).toEqual(Object.keys(specs));
