@@ -16,9 +16,9 @@ for (let second = 0; second < minutes * 60; second++) {
   const visits = Math.round(2.5 + Math.sin(second / 25) + Math.random());
   for (let visit = 0; visit < visits; visit++) await Promise.all([shop.visit(), setTimeout(1000 / visits)]);
 }
-await page.setViewportSize({ width: 1440, height: 960 });
+await page.setViewportSize({ width: 1440, height: 1170 });
 await page.mouse.move(0, 0);
 await page.reload();
-await page.getByText('Percentiles').waitFor();
+for (const text of ['Percentiles', 'Cause:']) await page.getByText(text).first().waitFor();
 await setTimeout(500);
 await page.screenshot({ path: path.join(import.meta.dirname, '..', 'docs', 'console.png') });
