@@ -1,7 +1,7 @@
 // The connections of one session to one server of a registry. All of them pass the connect policy, use the TLS settings
 // of the ServiceRegistry, and end with the session. Every failure is a RegistryError, unless a signal has aborted.
 
-import { lookup } from 'node:dns/promises';
+import { lookup as systemLookup } from 'node:dns/promises';
 import { setMaxListeners } from 'node:events';
 import { Agent, type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
@@ -24,13 +24,15 @@ export type Credentials = RegistryAccess['credentials'];
 export interface LinkOptions {
   readonly spec: ServiceRegistrySpec;
   readonly credentials: Credentials;
-  /** Selects the endpoint, in rotation. */
+  /** Selects the endpoint, and then the address of its name, in rotation. */
   readonly turn: number;
   /** The connect policy, for a resolved address. */
   readonly allows: (address: string) => boolean;
   /** Closes the link. */
   readonly signal: AbortSignal;
   readonly clock?: Clock;
+  /** Default: the resolver of the system. */
+  readonly lookup?: (name: string) => Promise<readonly { readonly address: string }[]>;
 }
 
 export interface Call {
@@ -68,11 +70,14 @@ export class Link {
   readonly timeoutMs: number;
   readonly syncIntervalMs: number;
   private readonly allows: LinkOptions['allows'];
+  private readonly lookup: NonNullable<LinkOptions['lookup']>;
+  /** How often each endpoint has been tried before. */
+  private readonly round: number;
   private readonly sockets = new Set<Socket>();
   private readonly agent = new Agent({ keepAlive: true, maxFreeSockets: 16 });
   private context: SecureContext | undefined;
 
-  constructor({ spec, credentials, turn, allows, signal, clock = systemClock }: LinkOptions) {
+  constructor({ spec, credentials, turn, allows, signal, clock = systemClock, lookup }: LinkOptions) {
     const written = spec.endpoints[turn % spec.endpoints.length] ?? '';
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');
@@ -81,6 +86,8 @@ export class Link {
     this.spec = spec;
     this.credentials = credentials;
     this.allows = allows;
+    this.lookup = lookup ?? ((name) => systemLookup(name, { all: true }));
+    this.round = Math.floor(turn / spec.endpoints.length);
     this.signal = signal;
     this.clock = clock;
     this.timeoutMs = durationMs(spec.timeout);
@@ -196,11 +203,13 @@ export class Link {
 
   private async addresses(): Promise<readonly string[]> {
     const { host } = this.endpoint;
-    const found = await lookup(host, { all: true }).catch((error: unknown) => {
+    const found = await this.lookup(host).catch((error: unknown) => {
       throw this.failure(error);
     });
     const allowed = found.map(({ address }) => address).filter(this.allows);
-    if (allowed.length > 0) return allowed;
+    // A name often stands for all servers of a cluster. One that is silent or has no quorum must not always come first.
+    const first = this.round % allowed.length;
+    if (allowed.length > 0) return [...allowed.slice(first), ...allowed.slice(0, first)];
     const remedy = 'use another address, or add it to `proxy.allowUpstreams` in the values of the chart';
     throw new RegistryError('AddressRefused', `connections to ${host} are not allowed; ${remedy}`);
   }

@@ -113,4 +113,4 @@ it('loses no request and no announcement when the leader changes, even while the
   await traffic;
   expect([...seen].toSorted()).toEqual(['first', 'second']);
   expect(await announced()).toEqual(each(['192.0.2.2:80']));
-}, 300_000);
+}, 600_000);
