@@ -73,7 +73,8 @@ it('uses `servers` only while the registry lists no instance, and changes nothin
   await becomes('/fallback', 'spare spare');
   expect(fixed()).toEqual(before);
   expect(ready()).toMatchObject({ type: 'Ready', status: 'True' });
-  await world.until('it is printed', () => world.printed.some((line) => /^ServiceRegistry .*: live$/.test(line)));
+  const printed = /^ServiceRegistry .*: live\. There is no instance of "both", "fallback",/;
+  await world.until('it is printed', () => world.printed.some((line) => printed.test(line)));
 });
 
 it('selects instances by tag and follows their weights', async () => {
