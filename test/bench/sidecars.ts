@@ -61,7 +61,7 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
   await using nginx = await startNginxHops(dir, origin.port);
   const ours: Hops = { port: outgoing, pids: sidecars.map(({ pid }) => pid) };
   const cold = await warmUp(ours);
-  await wrk(nginx.port, 64, 1);
+  await wrk(nginx.port, 64, 2);
   const [our, their]: [Round[], Round[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
     const direct = await wrk(origin.port, 1, seconds);
@@ -69,7 +69,7 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
     our.push(await measureRound(ours, direct, seconds));
   }
   const loadedMb = largestMb();
-  await sleep(15_000);
+  await sleep(25_000);
   const failed = [...our, ...their].reduce((sum, round) => sum + round.failed, 0);
   const [p50, perCall] = [medianOf(our, 'addedMs'), medianOf(our, 'micros')];
   return tableOf(`${rounds} rounds of ${seconds} s`, [
@@ -85,7 +85,7 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
     ['the same for the sidecars during the warm-up', '', `${cold.toFixed(0)} µs`, true],
     ['resident memory of an idle sidecar', '≤ 80 MB', `${idleMb.toFixed(1)} MB`, idleMb <= 80],
     ['resident memory right after the load', '', `${loadedMb.toFixed(0)} MB`, true],
-    ['resident memory 15 s later', '', `${largestMb().toFixed(0)} MB`, true],
+    ['resident memory 25 s later', '', `${largestMb().toFixed(0)} MB`, true],
     ['failed calls', '0', String(failed), failed === 0],
   ]);
 }
@@ -98,8 +98,8 @@ const longestWarmUpSeconds = 60;
 async function warmUp(hops: Hops): Promise<number> {
   const before = cpuOf(hops);
   let calls = 0;
-  for (let spent = 0; calls < warmUpCalls && spent < longestWarmUpSeconds; spent += 2) {
-    calls += (await wrk(hops.port, 64, 2)).requests;
+  for (let spent = 0; calls < warmUpCalls && spent < longestWarmUpSeconds; spent += 5) {
+    calls += (await wrk(hops.port, 64, 5)).requests;
   }
   return (cpuOf(hops) - before) / calls;
 }
@@ -150,7 +150,10 @@ export function tableOf(method: string, lines: readonly Line[]): Table {
 async function wrk(port: number, connections: number, seconds: number): Promise<LoadResult> {
   const load = ['-t', '1', '-c', String(connections), '-d', `${seconds}s`, '--latency', '-H', 'Host: stock'];
   const { stdout } = await promisify(execFile)('taskset', ['-c', '0', 'wrk', ...load, `http://127.0.0.1:${port}/`]);
-  return parseWrk(stdout);
+  const result = parseWrk(stdout);
+  if (result.requests === 0)
+    throw new Error(`no call to port ${port} ended within ${seconds} s; the machine is too busy`);
+  return result;
 }
 
 function medianOf(rounds: readonly Round[], figure: keyof Round): number {
