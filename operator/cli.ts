@@ -159,13 +159,13 @@ async function runRunnerCommand(argv: readonly string[]): Promise<number> {
 }
 
 async function runSidecarCommand(argv: readonly string[]): Promise<number> {
-  const { optimiseWhenBusy } = await import('#proxy/threads/engine-flags.ts');
-  const loaded = optimiseWhenBusy();
+  // runSidecar() resumes them.
+  const { suspendCompilers } = await import('#proxy/threads/engine-flags.ts');
+  suspendCompilers();
   const { readSidecarSettings } = await import('#proxy/sidecar/settings.ts');
   const settings = readSidecarSettings(argv, process.env);
   await speak(settings);
   const { runSidecar } = await import('#proxy/sidecar/main.ts');
-  loaded();
   await runSidecar(settings);
   return 0;
 }

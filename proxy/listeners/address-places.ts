@@ -3,6 +3,7 @@
 // a collision in one row does not matter. The positions depend on a secret, so clients cannot cause collisions. Each thread
 // writes its own part, which the main thread clears when the thread has ended.
 
+import { randomBytes } from 'node:crypto';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { clientNetwork } from '#proxy/primitives/ip.ts';
 
@@ -15,7 +16,7 @@ const seedBytes = 16;
 /** Maximum number of threads. Unused pages take no memory. */
 export function createAddressTable(threads: number): SharedArrayBuffer {
   const buffer = new SharedArrayBuffer(seedBytes + threads * perThread * Int32Array.BYTES_PER_ELEMENT);
-  new Uint8Array(buffer).set(crypto.getRandomValues(new Uint8Array(seedBytes)));
+  new Uint8Array(buffer).set(randomBytes(seedBytes));
   return buffer;
 }
 

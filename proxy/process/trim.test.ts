@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { trimAfter } from './trim.ts';
+import { trimAfter, trimAtRest } from './trim.ts';
 
 let busy = 0;
 const usage = process.cpuUsage.bind(process);
@@ -43,4 +43,18 @@ test('a small change is not worth the stop', () => {
   trimAfter(999, trim);
   vi.advanceTimersByTime(120_000);
   expect(trim).not.toHaveBeenCalled();
+});
+
+test('a heap that traffic has grown is trimmed once, when the process is idle again', () => {
+  let megabytes = 20;
+  const trim = vi.fn(() => void (megabytes = 40));
+  using _trimming = trimAtRest(trim, () => megabytes * 2 ** 20);
+  busy = 0;
+  vi.advanceTimersByTime(60_000);
+  [busy, megabytes] = [0.9, 80];
+  vi.advanceTimersByTime(60_000);
+  expect(trim).not.toHaveBeenCalled();
+  busy = 0;
+  vi.advanceTimersByTime(60_000);
+  expect(trim).toHaveBeenCalledOnce();
 });

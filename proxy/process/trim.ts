@@ -1,7 +1,7 @@
 // Frees memory after a large piece of work, because V8 never collects the garbage of an idle process. Examples are
 // startup (a proxy without data threads: 89 MB before, 76 MB after, 20 ms once) and loading ten thousand routes.
 
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 const mostAttempts = 20;
@@ -46,4 +46,31 @@ export function trimAfter(size: number, trim: () => void = trimHeap): void {
     trim();
   }, lookMs).unref();
   watch = looking;
+}
+
+const restMs = 10_000;
+/** Fraction of one core. */
+const idleShare = 0.02;
+const worthwhileBytes = 16 * 1024 * 1024;
+
+/**
+ * Trims the heap when it has grown and the process has become idle again. Traffic grows the young generation, and V8 only
+ * shrinks it in a collection, which an idle process does not have for hours.
+ */
+export function trimAtRest(
+  trim: () => void = trimHeap,
+  heapBytes = () => getHeapStatistics().total_heap_size,
+): Disposable {
+  let before = process.cpuUsage();
+  let smallest = heapBytes();
+  const watch = setInterval(() => {
+    const { user, system } = process.cpuUsage(before);
+    before = process.cpuUsage();
+    const size = heapBytes();
+    smallest = Math.min(smallest, size);
+    if (user + system > idleShare * restMs * 1000 || size - smallest < worthwhileBytes) return;
+    trim();
+    smallest = heapBytes();
+  }, restMs).unref();
+  return { [Symbol.dispose]: () => clearInterval(watch) };
 }

@@ -1,9 +1,10 @@
 // Request IDs correlate the access log with upstream logs. A well-formed ID from a trusted peer is kept. Otherwise the
 // ID is a random per-thread prefix plus a counter. It is not secret and reveals nothing about the client.
 
+import { randomBytes } from 'node:crypto';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 
-const prefix = crypto.randomUUID().replaceAll('-', '').slice(0, 16);
+const prefix = randomBytes(8).toString('hex');
 let count = 0;
 
 const maxLength = 128;

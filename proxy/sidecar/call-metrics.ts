@@ -39,6 +39,8 @@ class Calls {
 }
 
 export class CallMetrics implements RequestObserver {
+  /** Calls in both directions. */
+  total = 0;
   private readonly service: MeshServiceName;
   private readonly outgoing: string;
   /** By the caller's ID, or by the unit that served the call. */
@@ -53,6 +55,7 @@ export class CallMetrics implements RequestObserver {
   done(record: RequestRecord): void {
     // A refused connection has no request.
     if (record.method === '') return;
+    this.total++;
     const side = record.listener === this.outgoing ? 'outgoing' : 'incoming';
     const key =
       side === 'outgoing' ? (record.upstreams.at(-1)?.upstream ?? record.pipeline) : (record.peer.tls?.meshId ?? '');

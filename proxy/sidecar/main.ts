@@ -12,8 +12,9 @@ import { logFaults } from '#proxy/process/faults.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { createLogger } from '#proxy/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
-import { trimHeap } from '#proxy/process/trim.ts';
+import { trimAtRest, trimHeap } from '#proxy/process/trim.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
+import { compileWhenBusy } from '#proxy/threads/engine-flags.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { withConnect } from './connect.ts';
@@ -32,6 +33,8 @@ export interface Sidecar extends Proxy {
   portOf(side: SidecarSide): number | null;
   /** The port of the emulated registry. Null if it is off. */
   readonly registryPort: number | null;
+  /** How many calls it has served. */
+  calls(): number;
   /** Why it cannot serve yet, or null. */
   notReady(): string | null;
 }
@@ -113,6 +116,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
     ...proxy,
     portOf,
     registryPort: registry?.port ?? null,
+    calls: () => calls.total,
     notReady,
     drain() {
       announcer?.leave();
@@ -131,6 +135,8 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
   // The first view and the key leave garbage, which an idle process would keep.
   void sidecar.identity.certified.then(() => setTimeout(trimHeap, trimAfterMs).unref());
+  using _trimming = trimAtRest();
+  compileWhenBusy(() => sidecar.calls());
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
   log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');
   await sidecar.drain();

@@ -1,25 +1,29 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { optimiseWhenBusy } from './engine-flags.ts';
+import { compileWhenBusy } from './engine-flags.ts';
 
 afterEach(() => void vi.useRealTimers());
 
+const seconds = (length: number, cpuMs: number): number[] => Array.from({ length }, () => cpuMs);
+
 it.each([
-  ['stay off through a start and an hour of probes', [600, ...Array.from({ length: 3600 }, () => 5)], '-*'],
-  ['stay off for bursts that are far apart', [600, ...Array.from({ length: 60 }, () => 0), 600], '-*'],
-  ['resume under load, and stay on', [900, 900, 0, 0], '*'],
-  ['resume under light, steady load', Array.from({ length: 40 }, () => 50), '*'],
-])('the optimising compilers %s', (_, msPerSecond, admitted) => {
+  ['stay off through a start and an hour of probes', [600, ...seconds(3600, 5)], 0, 0],
+  ['stay off for bursts of work that are far apart', [600, ...seconds(60, 0), 600], 0, 0],
+  ['resume once for a busy stream', seconds(10, 900), 0, 1],
+  ['resume for light, steady work', seconds(40, 50), 0, 1],
+  ['resume for one call a second', seconds(120, 5), 1, 1],
+])('the compilers %s', (_, cpuMsBySecond, callsPerSecond, resumed) => {
   vi.useFakeTimers();
-  const flags: string[] = [];
-  let usedMs = 5000;
-  const watch = optimiseWhenBusy(
-    (flag) => void flags.push(flag),
+  const resume = vi.fn();
+  let [usedMs, calls] = [5000, 0];
+  compileWhenBusy(
+    () => calls,
+    resume,
     () => usedMs,
   );
-  watch();
-  for (const ms of msPerSecond) {
+  for (const ms of cpuMsBySecond) {
     usedMs += ms;
+    calls += callsPerSecond;
     vi.advanceTimersByTime(1000);
   }
-  expect(flags.slice(-2)).toEqual([`--maglev-filter=${admitted}`, `--turbo-filter=${admitted}`]);
+  expect(resume).toHaveBeenCalledTimes(resumed);
 });

@@ -34,34 +34,37 @@ export function keepHeapsSmall(): void {
   }
 }
 
+/**
+ * Leaves a process that may never be busy to V8's interpreter. Its compilers would otherwise work on the module loader and
+ * the constructors of schemas, which costs 9 MB of resident memory.
+ */
+export function suspendCompilers(): void {
+  admitToCompilers('-*');
+}
+
+/** Unlike `--maglev` and its like, the filters cannot enable a compiler that the user or the platform has disabled. */
+function admitToCompilers(functions: string): void {
+  for (const compiler of ['sparkplug', 'maglev', 'turbo']) setFlagsFromString(`--${compiler}-filter=${functions}`);
+}
+
+/** V8 only optimises a function after several hundred calls, so waiting for these costs little. */
+const patienceCalls = 100;
 /** CPU time per second that counts as idle, and how much more than that may add up; in milliseconds. */
 const idleCpuMs = 20;
 const patienceCpuMs = 1000;
 
-/**
- * Suspends V8's optimising compilers, for a process that may never be busy. They would otherwise compile the module loader
- * and the constructors of schemas, which costs 8 MB of resident memory. Call the result when the modules are loaded: the
- * compilers then resume for good once it has worked for a second.
- */
-export function optimiseWhenBusy(set = setFlagsFromString, cpuMs = usedCpuMs): () => void {
-  // Unlike `--maglev` and `--turbofan`, the filters cannot enable a compiler that the user or the platform has disabled.
-  const admit = (functions: string): void => {
-    set(`--maglev-filter=${functions}`);
-    set(`--turbo-filter=${functions}`);
-  };
-  admit('-*');
-  return () => {
-    let before = cpuMs();
-    let busyMs = 0;
-    const watch = setInterval(() => {
-      const now = cpuMs();
-      busyMs = Math.max(0, busyMs + now - before - idleCpuMs);
-      before = now;
-      if (busyMs < patienceCpuMs) return;
-      clearInterval(watch);
-      admit('*');
-    }, 1000).unref();
-  };
+/** Resumes the compilers for good after the first calls, or after a second of other work, such as streams or large changes. */
+export function compileWhenBusy(calls: () => number, resume = () => admitToCompilers('*'), cpuMs = usedCpuMs): void {
+  let before = cpuMs();
+  let busyMs = 0;
+  const watch = setInterval(() => {
+    const now = cpuMs();
+    busyMs = Math.max(0, busyMs + now - before - idleCpuMs);
+    before = now;
+    if (calls() < patienceCalls && busyMs < patienceCpuMs) return;
+    clearInterval(watch);
+    resume();
+  }, 1000).unref();
 }
 
 function usedCpuMs(): number {
