@@ -40,6 +40,8 @@ export function gatewayCases(server: () => RegistryServer): void {
   });
 
   test('a pool gets its instances when the Secret is corrected (D6)', async ({ skip }) => {
+    // ZooKeeper can only protect a service that exists.
+    await server().put('guarded', { id: 'a', address: '127.0.0.1', port: 1 });
     await using protection = await server().protect?.('guarded');
     if (protection === undefined) return skip('this server runs without authentication');
     await using gateway = await startGateway(server(), 'guarded', protection.wrong);
