@@ -51,7 +51,7 @@ export function trimAfter(size: number, trim: () => void = trimHeap): void {
 const restMs = 10_000;
 /** Fraction of one core. */
 const idleShare = 0.02;
-const worthwhileBytes = 16 * 1024 * 1024;
+const worthwhileBytes = 8 * 1024 * 1024;
 
 /**
  * Trims the heap when it has grown and the process has become idle again. Traffic grows the young generation, and V8 only
