@@ -93,7 +93,7 @@ async function h2load({ row, port, dir }: Target, args: readonly string[]): Prom
   return result;
 }
 
-function parseH2load(text: string): LoadResult {
+export function parseH2load(text: string): LoadResult {
   const counts = /(\d+) done, (\d+) succeeded, (\d+) failed, (\d+) errored, (\d+) timeout/.exec(text);
   const [done = 0, succeeded = 0] = (counts?.slice(1) ?? []).map(Number);
   const good = Number(/status codes: (\d+) 2xx/.exec(text)?.[1] ?? 0);

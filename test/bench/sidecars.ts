@@ -1,5 +1,5 @@
 // The row `sidecars`: what a call through two sidecars with mutual TLS costs. All processes run the bundle. The sidecars share
-// core 1; wrk and the origin share core 0.
+// core 1; the load and the origin share core 0.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { measuredOn } from '#test/support/figures.ts';
 import { Fleet, until } from '#test/support/fleet.ts';
 import { callPort } from '#test/support/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { parseWrk, type LoadResult } from './load.ts';
+import { parseH2load, parseWrk, type LoadResult } from './load.ts';
 import { startOrigin } from './origin.ts';
 import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
@@ -60,17 +60,17 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
 
   await using nginx = await startNginxHops(dir, origin.port);
   const ours: Hops = { port: outgoing, pids: sidecars.map(({ pid }) => pid) };
-  const cold = await warmUp(ours);
-  await wrk(nginx.port, 64, 2);
+  const cold = await measureCpu(ours, warmUpCalls);
+  await measureCpu(nginx, 1000);
   const [our, their]: [Round[], Round[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
-    const direct = await wrk(origin.port, 1, seconds);
+    const direct = await wrk(origin.port, seconds);
     their.push(await measureRound(nginx, direct, seconds));
     our.push(await measureRound(ours, direct, seconds));
   }
   const loadedMb = largestMb();
   await sleep(25_000);
-  const failed = [...our, ...their].reduce((sum, round) => sum + round.failed, 0);
+  const failed = [cold, ...our, ...their].reduce((sum, round) => sum + round.failed, 0);
   const [p50, perCall] = [medianOf(our, 'addedMs'), medianOf(our, 'micros')];
   return tableOf(`${rounds} rounds of ${seconds} s`, [
     ['added at p50, one connection', '≤ 0.4 ms', `${p50.toFixed(2)} ms`, p50 <= 0.4 * factor],
@@ -82,7 +82,7 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
       perCall <= 120 * factor,
     ],
     ['the same for two nginx', '', `${medianOf(their, 'micros').toFixed(0)} µs`, true],
-    ['the same for the sidecars during the warm-up', '', `${cold.toFixed(0)} µs`, true],
+    ['the same for the sidecars during the warm-up', '', `${cold.micros.toFixed(0)} µs`, true],
     ['resident memory of an idle sidecar', '≤ 80 MB', `${idleMb.toFixed(1)} MB`, idleMb <= 80],
     ['resident memory right after the load', '', `${loadedMb.toFixed(0)} MB`, true],
     ['resident memory 25 s later', '', `${largestMb().toFixed(0)} MB`, true],
@@ -92,17 +92,7 @@ export async function measureSidecars(parent: string, { rounds, seconds, factor 
 
 /** V8 optimises a function after a number of calls, so a slower machine needs a longer warm-up. */
 const warmUpCalls = 50_000;
-const longestWarmUpSeconds = 60;
-
-/** Returns the CPU per call in microseconds. */
-async function warmUp(hops: Hops): Promise<number> {
-  const before = cpuOf(hops);
-  let calls = 0;
-  for (let spent = 0; calls < warmUpCalls && spent < longestWarmUpSeconds; spent += 5) {
-    calls += (await wrk(hops.port, 64, 5)).requests;
-  }
-  return (cpuOf(hops) - before) / calls;
-}
+const callsPerRoundSecond = 4000;
 
 interface Round {
   readonly addedMs: number;
@@ -111,14 +101,17 @@ interface Round {
 }
 
 async function measureRound(hops: Hops, direct: LoadResult, seconds: number): Promise<Round> {
-  const single = await wrk(hops.port, 1, seconds);
+  const single = await wrk(hops.port, seconds);
+  const { micros, failed } = await measureCpu(hops, seconds * callsPerRoundSecond);
+  return { addedMs: single.p50Ms - direct.p50Ms, micros, failed: failed + single.unexpected + single.socketErrors };
+}
+
+/** By count, not by time: wrk ends by aborting its calls, which costs the next round a TLS handshake for each of them. */
+async function measureCpu(hops: Hops, calls: number): Promise<Omit<Round, 'addedMs'>> {
   const before = cpuOf(hops);
-  const loaded = await wrk(hops.port, 64, seconds);
-  return {
-    addedMs: single.p50Ms - direct.p50Ms,
-    micros: (cpuOf(hops) - before) / loaded.requests,
-    failed: single.unexpected + single.socketErrors + loaded.unexpected + loaded.socketErrors,
-  };
+  const load = ['h2load', '--h1', '-c', '64', '-n', String(calls), '-H', ':authority: stock'];
+  const { requests, unexpected, socketErrors } = parseH2load(await runLoad(load, hops.port));
+  return { micros: (cpuOf(hops) - before) / requests, failed: unexpected + socketErrors };
 }
 
 function cpuOf({ pids }: Hops): number {
@@ -147,13 +140,15 @@ export function tableOf(method: string, lines: readonly Line[]): Table {
   return { text: [...head, ...rows].join('\n'), passed: lines.every(([, , , passed]) => passed) };
 }
 
-async function wrk(port: number, connections: number, seconds: number): Promise<LoadResult> {
-  const load = ['-t', '1', '-c', String(connections), '-d', `${seconds}s`, '--latency', '-H', 'Host: stock'];
-  const { stdout } = await promisify(execFile)('taskset', ['-c', '0', 'wrk', ...load, `http://127.0.0.1:${port}/`]);
-  const result = parseWrk(stdout);
-  if (result.requests === 0)
-    throw new Error(`no call to port ${port} ended within ${seconds} s; the machine is too busy`);
+async function wrk(port: number, seconds: number): Promise<LoadResult> {
+  const load = ['wrk', '-t', '1', '-c', '1', '-d', `${seconds}s`, '--latency', '-H', 'Host: stock'];
+  const result = parseWrk(await runLoad(load, port));
+  if (result.requests === 0) throw new Error(`no call to port ${port} ended within ${seconds} s`);
   return result;
+}
+
+async function runLoad(command: readonly string[], port: number): Promise<string> {
+  return (await promisify(execFile)('taskset', ['-c', '0', ...command, `http://127.0.0.1:${port}/`])).stdout;
 }
 
 function medianOf(rounds: readonly Round[], figure: keyof Round): number {
