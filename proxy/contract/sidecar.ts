@@ -46,6 +46,9 @@ export function isSidecarListener(unit: string): boolean {
   return /^listener\/mesh\/[^/]+\/[^/]+\/(?:incoming|outgoing)$/.test(unit);
 }
 
+/** Endpoints units whose names start with this list the incoming listeners of sidecars. */
+export const sidecarEndpointsPrefix = 'endpoints/ServiceMesh/';
+
 /** The topic on which a sidecar outside Kubernetes announces its instance. */
 export const instanceTopic = 'instance';
 

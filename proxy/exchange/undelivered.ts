@@ -1,9 +1,10 @@
 // A sidecar that cannot connect to its application says so in its response. The caller then treats it like a refused
 // connection: it may send any request to another instance.
 //
-// The header names the sidecar's own address. So it means nothing if an application has copied it from one of its own calls.
+// Some applications copy request headers into their responses, so a client could forge the mark. Therefore every hop
+// removes it from every response, callers believe only sidecars, and it must name the sidecar's own address.
 
-import type { Peer } from './exchange.ts';
+import type { Peer, ResponseHead } from './exchange.ts';
 import type { HeaderList } from './headers.ts';
 
 const undeliveredHeader = 'x-mesh-undelivered';
@@ -13,8 +14,10 @@ export function markUndelivered(headers: HeaderList, { localAddress, localPort }
 }
 
 /** Removes the mark, which is only for the next hop. Returns true if `endpoint` has set it. */
-export function takeUndelivered(headers: HeaderList, endpoint: string): boolean {
+export function takeUndelivered({ status, headers }: ResponseHead, endpoint: string): boolean {
   const marked = headers.get(undeliveredHeader);
-  if (marked !== undefined) headers.delete(undeliveredHeader);
-  return marked === endpoint;
+  if (marked === undefined) return false;
+  headers.delete(undeliveredHeader);
+  // gRPC reports UNAVAILABLE with the status 200.
+  return marked === endpoint && (status === 503 || headers.get('grpc-status') === '14');
 }

@@ -328,3 +328,31 @@ describe('a call that is cancelled', () => {
     expect(origin.connections.length).toBe(1);
   });
 });
+
+describe('a response that says that the request was not delivered', () => {
+  const ofMesh = 'endpoints/ServiceMesh/shop/stock/main';
+
+  it.each([
+    [ofMesh, '503 Service Unavailable', '', 2],
+    [ofMesh, '200 OK', '', 1],
+    [ofMesh, '200 OK', 'done', 1],
+    ['endpoints/shop/stock/http', '503 Service Unavailable', '', 1],
+  ])('from %s with %s and the body %j lets %i servers get a POST', async (endpoints, status, text, count) => {
+    const start = async (): Promise<RawOrigin> => {
+      const origin: RawOrigin = await startRawOrigin((connection) =>
+        connection.onRequest(() =>
+          connection.send(answer(text, `HTTP/1.1 ${status}\r\nX-Mesh-Undelivered: 127.0.0.1:${origin.port}`)),
+        ),
+      );
+      return origin;
+    };
+    await using first = await start();
+    await using second = await start();
+    using upstreams = new TestUpstreams();
+    const servers = [first, second].map(({ port }) => ({ port }));
+    const upstream = upstreams.create(upstreamContentOf({ servers, content: { endpoints } }));
+    const received = await ask(upstream, { method: 'POST', body: textBody('pay') });
+    expect(first.requests.length + second.requests.length).toBe(count);
+    expect(received.headers?.has('x-mesh-undelivered')).toBe(false);
+  });
+});

@@ -36,6 +36,8 @@ export interface CallOwner {
   readonly limitsStreams: boolean;
   /** Timeouts do not end with the response head. */
   readonly timesBody: boolean;
+  /** Its endpoints are sidecars of the mesh. */
+  readonly callsSidecars: boolean;
   readonly selector: Selector | null;
   readonly failures: FailureTally | null;
   /** Null = its endpoints are never withdrawn. */
@@ -91,7 +93,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private taken = false;
   private sends = 0;
   private headSeen = false;
-  /** Responses that were discarded, and whose exchanges have not called done() yet. */
+  /** The number of discarded responses whose exchanges have not called done() yet. */
   private discarded = 0;
   private over = false;
   /** The response's progress at the last check, and the number of checks without progress. */
@@ -216,8 +218,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   head(head: ResponseHead, body: Body | null): void {
-    // An error of gRPC has the status 200 and no body.
-    if ((head.status === 503 || body === null) && this.redelivers(head)) return;
+    if (takeUndelivered(head, this.endpoint) && this.redelivers()) return;
     this.headSeen = true;
     if (this.owner.timesBody && body !== null && head.status !== 101) this.timeBody();
     this.owner.deadlines?.remove(this);
@@ -234,9 +235,9 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   /** Returns true if the endpoint is a sidecar whose application is down, and another endpoint now gets the request. */
-  private redelivers({ headers }: ResponseHead): boolean {
+  private redelivers(): boolean {
     const { exchange, request } = this;
-    if (!takeUndelivered(headers, this.endpoint) || !this.bodyIsThere) return false;
+    if (!this.owner.callsSidecars || !this.bodyIsThere) return false;
     if ((this.refused?.size ?? 0) + 1 >= maxConnects || !this.turnAway()) return false;
     this.blame(undelivered);
     this.discarded++;

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { LiveState } from '#proxy/contract/live-state.ts';
+import { sidecarEndpointsPrefix } from '#proxy/contract/sidecar.ts';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/contract/units.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { asksUpgrade } from '#proxy/http/client-exchange.ts';
@@ -126,6 +127,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   get timesBody(): boolean {
     return this.content.timesBody === true;
+  }
+
+  get callsSidecars(): boolean {
+    return this.content.endpoints?.startsWith(sidecarEndpointsPrefix) === true;
   }
 
   private get connectKit(): ConnectKit {

@@ -1,7 +1,7 @@
 // Endpoints units of a mesh service: one for its ordinary instances and one for each canary. The addresses are those of
 // the instances' sidecars. A canary without instances has the ordinary ones, so that falling back is a live change too.
 
-import { announcedInstanceLabel, sidecarPorts } from '#proxy/contract/sidecar.ts';
+import { announcedInstanceLabel, sidecarEndpointsPrefix, sidecarPorts } from '#proxy/contract/sidecar.ts';
 import type { EndpointsContent } from '#proxy/contract/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
 import type { MeshCanary } from '#operator/resources/service-mesh.ts';
@@ -20,7 +20,7 @@ type Instance = EndpointSliceSpec & { readonly outside?: true; readonly labels: 
 
 /** `key`: as for targetCell. */
 export function membersName(key: string, canary?: MeshCanary): string {
-  return `endpoints/ServiceMesh/${key}/${canary === undefined ? 'main' : `canary/${canary.name}`}`;
+  return `${sidecarEndpointsPrefix}${key}/${canary === undefined ? 'main' : `canary/${canary.name}`}`;
 }
 
 export function selects({ selector }: MeshCanary, service: string): boolean {
