@@ -25,6 +25,7 @@ const before = {
   duration: fixed(',"http.server.request.duration":'),
   bytesIn: fixed(',"http.request.size":'),
   bytesOut: fixed(',"http.response.size":'),
+  grpcStatus: fixed(',"easegress.grpc_status":'),
   userAgent: fixed(',"user_agent.original":"'),
   error: fixed(',"error.type":"'),
   layer: fixed('","easegress.layer":"'),
@@ -112,6 +113,10 @@ function writeOutcome(line: LogLine, record: RequestRecord): void {
   line.number(record.bytesIn);
   line.fixed(before.bytesOut);
   line.number(record.bytesOut);
+  if (record.grpcStatus !== undefined) {
+    line.fixed(before.grpcStatus);
+    line.number(record.grpcStatus);
+  }
   writeOptional(line, before.userAgent, userAgent(record));
   if (record.error === null) return;
   line.fixed(before.error);

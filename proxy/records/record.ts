@@ -47,6 +47,8 @@ export interface RequestRecord {
 
   /** 499 if the client left before the response head; 0 if the connection broke without one. */
   status: number;
+  /** The status that the client of a gRPC call got, if any. */
+  grpcStatus?: number | undefined;
   /** Why the response is not the one that an upstream or filter intended; null for a clean end. */
   error: ProxyErrorCode | null;
   /** `listener`, `router`, `pipeline`, `upstream`, `internal`; `` without an error. */

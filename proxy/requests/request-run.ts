@@ -20,6 +20,7 @@ import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { GrpcDeadline } from './grpc-deadline.ts';
+import { GrpcStatus } from './grpc-status.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
 import type { TracedRequest } from '#proxy/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
@@ -83,6 +84,7 @@ export class RequestRun {
   /** Why the gateway aborted the request: the body limit or the client's deadline. */
   private ended: ProxyError | null = null;
   private deadline: GrpcDeadline | null = null;
+  private grpcStatus: GrpcStatus | null = null;
   /** The response is the gateway's own, converted to a gRPC status. */
   private translated = false;
 
@@ -308,7 +310,9 @@ export class RequestRun {
     this.responseHeaders = head.headers;
     if (head.status === 101) this.openTunnel();
     if (body === null) this.deadline?.stop();
-    this.exchange.respond(head, body === null ? null : (this.deadline?.wrap(body) ?? body));
+    else body = this.deadline?.wrap(body) ?? body;
+    if (this.isCall) this.grpcStatus = new GrpcStatus(head.headers, body);
+    this.exchange.respond(head, body === null ? null : (this.grpcStatus ?? body));
   }
 
   private describe(head: ResponseHead, code: ProxyErrorCode): Body | null {
@@ -394,6 +398,7 @@ export class RequestRun {
       requestHeaders: exchange.head.headers,
       responseHeaders: this.responseHeaders,
       status,
+      grpcStatus: this.grpcStatus?.code,
       error: null,
       errorLayer: '',
       errorDetail: '',

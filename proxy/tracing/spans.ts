@@ -136,6 +136,7 @@ function requestAttributes(record: RequestRecord, route: string, isSampled: bool
   const { status, error, requestHeaders: headers, peer } = record;
   const attributes = messageAttributes(record, status);
   if (hasFailed(record)) attributes['error.type'] = error ?? String(status);
+  if (record.grpcStatus !== undefined) attributes['rpc.grpc.status_code'] = record.grpcStatus;
   attributes['url.scheme'] = record.scheme;
   addText(attributes, 'http.route', route);
   addServer(attributes, copied(record.authority));
