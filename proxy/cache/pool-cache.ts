@@ -16,7 +16,7 @@ export type CacheEvent = (typeof cacheEvents)[number];
 interface CachedPool {
   readonly upstream: Upstream;
   readonly compresses: boolean;
-  /** A scope only returns it while its filter is built. */
+  /** Passed in, because `scope.cacheStore()` only works while the filter is being built. */
   readonly store: CacheStore;
 }
 

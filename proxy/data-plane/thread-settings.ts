@@ -34,7 +34,7 @@ export interface ThreadSettings extends AccessLogStart {
   readonly clusterNetworks?: readonly string[];
   /** Folders whose files may be served. Null allows all. */
   readonly fileRoots?: readonly string[] | null;
-  /** As FilterScope has it. */
+  /** Whether others than the owner of the process write pipelines; see FilterScope. */
   readonly isShared?: boolean;
   /** How long tunnels stay open after their route was removed. */
   readonly deadline?: number;

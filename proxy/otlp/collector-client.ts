@@ -190,7 +190,7 @@ function framed(message: Uint8Array, isCompressed: boolean): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-/** Those that a person can do something about. */
+/** Explanations of the gRPC statuses that a user can act on. */
 const codeNames = new Map([
   [7, ' (permission denied)'],
   [8, ' (resource exhausted)'],

@@ -9,7 +9,7 @@ import type { Family, SeriesTable } from '#proxy/process/series-table.ts';
 import type { EventFamily, SeriesFamily } from '#proxy/process/series-text.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 
-/** Of the kinds in use. The table tells families apart by identity. */
+/** One object for each kind in use, because the table tells families apart by identity. */
 const families = new Map<string, EventFamily>();
 
 const meterFamilies = new Map<string, SeriesFamily>(

@@ -18,7 +18,7 @@ export function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
   };
 }
 
-/** For incoming calls. A client of the gateway could otherwise choose whom an application calls that passes on all headers. */
+/** For incoming calls. If an application passes on all headers, a client of the gateway could otherwise redirect its calls. */
 export function withoutServiceHeader(next: ExchangeHandler): ExchangeHandler {
   return (exchange) => {
     exchange.head.headers.delete(serviceHeader);

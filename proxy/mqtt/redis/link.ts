@@ -20,7 +20,7 @@ const BATCH_BYTES = 1024 * 1024;
 /** Above this, messages are refused until the server has caught up. */
 const BACKLOG_BYTES = 32 * 1024 * 1024;
 const OPERATION_BYTES = 512;
-/** Also replaces the library's words for it, which speak of its own options. */
+/** Also replaces the library's messages for a closed connection, which name options that users cannot set. */
 const CLOSED = 'the server closed the connection';
 
 export interface LinkOptions {
