@@ -153,16 +153,9 @@ function judgeAll(
   admitted: readonly TypedObject<'ListenerSet'>[],
 ): Pick<GatewayState, 'listeners' | 'sets'> {
   const { read, origin, spec, placement, diagnostics } = judging;
-  // The listeners that have their port and hostname, in the order of precedence.
-  const winners = { listeners: [...spec.listeners] };
-  const conflicts = new Map<GatewayListener, Conflict | null>();
-  for (const listener of admitted.flatMap((set) => set.spec.listeners).slice(0, mostSetListeners)) {
-    const conflict = conflictWithEarlier(listener, winners);
-    conflicts.set(listener, conflict);
-    if (conflict === null) winners.listeners.push(listener);
-  }
   // With strict tenancy, a listener of one tenant must not take a host from the routes of another.
   const isApart = placement.kind === 'shared' && admitted.length > 0 && isStrict(read);
+  const { winners, conflicts } = settle(judging, admitted, isApart);
   const judged = (holder: Omit<Holder, 'rivals'>): ListenerState[] => {
     const whole = { ...holder, rivals: isApart ? holder : winners };
     return holder.listeners.map((listener, index) => judge(judging, whole, listener, index));
@@ -178,6 +171,30 @@ function judgeAll(
     room -= states.length;
   }
   return { listeners, sets };
+}
+
+/** Finds the conflicts of ListenerSets. `winners` have their port and hostname, and are in the order of precedence. */
+function settle(
+  { read, spec, placement }: Judging,
+  admitted: readonly TypedObject<'ListenerSet'>[],
+  isApart: boolean,
+): { readonly winners: Listeners; readonly conflicts: ReadonlyMap<GatewayListener, Conflict | null> } {
+  const winners = [...spec.listeners];
+  const tenants = new Map<GatewayListener, string>();
+  const conflicts = new Map<GatewayListener, Conflict | null>();
+  const all = admitted.flatMap((set) => set.spec.listeners.map((listener) => [listener, set.namespace] as const));
+  for (const [listener, namespace] of all.slice(0, mostSetListeners)) {
+    // Between tenants, the holder of a hostname wins (listener-tenancy.ts), even with the younger ListenerSet.
+    const earlier = isApart ? winners.filter((other) => (tenants.get(other) ?? namespace) === namespace) : winners;
+    const conflict = conflictWithEarlier(listener, { listeners: earlier });
+    conflicts.set(listener, conflict);
+    // A listener with the wrong protocol for a shared port must not keep others from that port.
+    const wanted = { port: listener.port, https: listener.protocol === 'HTTPS', clients: noValidation };
+    if (conflict !== null || (placement.kind === 'shared' && 'unavailable' in sharedPort(read, wanted))) continue;
+    winners.push(listener);
+    if (listener.hostname !== undefined) tenants.set(listener, namespace);
+  }
+  return { winners: { listeners: winners }, conflicts };
 }
 
 function judge(judging: Judging, holder: Holder, listener: GatewayListener, index: number): ListenerState {

@@ -1,5 +1,6 @@
-// The hosts that routes and Gateways claim under `tenancy: strict`. A route claims its hostnames. A Gateway or ListenerSet
-// claims those of its listeners for the routes that it allows, but no wildcards: below them, each route holds its own name.
+// The hosts that routes and Gateways claim under `tenancy: strict`. A route claims its hostnames. A Gateway claims those of
+// its listeners for the routes that it allows, but no wildcards: below them, each route holds its own name. A ListenerSet also
+// claims wildcards, because it belongs to a tenant and would choose the certificate for every host below them.
 
 import type { HostMatch, Origin } from '#proxy/contract/units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
@@ -15,7 +16,7 @@ export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
   if (object.kind !== 'Gateway' && object.kind !== 'ListenerSet') return [];
   return object.spec.listeners
     .map(({ hostname = '' }) => hostMatchOf(hostname))
-    .filter((match) => match?.kind === 'exact');
+    .filter((match) => match !== null && (match.kind === 'exact' || object.kind === 'ListenerSet'));
 }
 
 /** Claims only count on the ports that Ingresses have too. */

@@ -104,6 +104,17 @@ describe('a ListenerSet', () => {
     expect([strict.rules(first).length, strict.rules(intruder).length]).toEqual([1, 0]);
   });
 
+  it('does not keep a shared port from others with a listener of the wrong protocol', () => {
+    const server = rawObject('HTTPServer', 'plain', { port: 8081, rules: [] });
+    const wrong = set('a', [
+      http('a.test', { port: 8081, protocol: 'HTTPS', tls: { certificateRefs: [{ name: 't' }] } }),
+    ]);
+    const right = set('b', [http('b.test', { port: 8081 })]);
+    const { facts, findings } = outcome([server, gateway('All'), wrong, right]);
+    expect(facts(wrong)).toMatchObject({ listeners: [{ refused: { reason: 'PortUnavailable' } }] });
+    expect(findings(right)).toEqual([]);
+  });
+
   it('gets no more listeners than the limit of its Gateway', () => {
     const sets = Array.from({ length: mostSetListeners / 256 + 1 }, (_, n) =>
       set(
@@ -113,5 +124,33 @@ describe('a ListenerSet', () => {
     );
     const { findings } = outcome([gateway('All'), ...sets]);
     expect(sets.map((each) => findings(each).length)).toEqual([0, 0, 0, 0, 256]);
+  });
+});
+
+describe('with strict tenancy, a ListenerSet', () => {
+  const lost = ['HostNotGranted spec.listeners[0].hostname'];
+  const inOrder = (...objects: readonly RawObject[]) =>
+    outcome(
+      objects.map((object, at) => ({ ...object, createdAt: `2026-01-0${at + 1}T00:00:00Z` })),
+      'strict',
+    );
+  const edge = gateway('All', [http('*.test', toAll)]);
+
+  it('cannot keep a hostname from the namespace that holds it', () => {
+    const [other, own] = [set('b', [http('a.test')]), set('a', [http('a.test')])];
+    const { findings } = inOrder(edge, route('a', ofGateway, ['a.test']), other, own);
+    expect([findings(other), findings(own)]).toEqual([lost, []]);
+  });
+
+  it('gets no wildcard above an older host of another namespace', () => {
+    const wide = set('b', [http('*.shop.test')]);
+    expect(inOrder(edge, route('a', ofGateway, ['a.shop.test']), wide).findings(wide)).toEqual(lost);
+  });
+
+  it('holds its wildcard for its own routes', () => {
+    const wide = set('b', [http('*.shop.test')]);
+    const [own, foreign] = [route('b', ofSet('b'), ['b.shop.test']), route('a', ofGateway, ['a.shop.test'])];
+    const { findings, rules } = inOrder(edge, wide, own, foreign);
+    expect([findings(wide), rules(own).length, rules(foreign).length]).toEqual([[], 1, 0]);
   });
 });

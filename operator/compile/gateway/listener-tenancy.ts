@@ -20,12 +20,16 @@ export function lostHostname(
   index: number,
 ): Diagnostic | null {
   if (!isStrict(read) || served?.placement.kind !== 'shared' || served.hostname === '') return null;
-  // A wildcard claims nothing, so any holder of it or of a wider one counts. No real host has the label `-`.
+  const path = `spec.listeners[${index}].hostname`;
+  if (object.kind === 'ListenerSet' && served.hostname.startsWith('*')) {
+    return hostRefusal(read, { object, createdAt: gateway?.createdAt ?? '' }, hostMatchOf(served.hostname), path);
+  }
+  // The wildcard of a Gateway claims nothing, so any holder of it or of a wider one counts. No real host has the label `-`.
   const name = served.hostname.replace('*', '-');
   const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
   const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);
   if (holder === null) return null;
   if (read.get(attachmentCell, keyOf(holder)).parents.some(({ parent }) => parent === served.parent)) return null;
-  const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), `spec.listeners[${index}].hostname`);
+  const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), path);
   return found === null ? null : { ...found, message: found.message.replace(name, served.hostname) };
 }
