@@ -35,6 +35,9 @@ export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at
   return { value: findings.some(isError) ? null : read.value, findings };
 }
 
+/** These only exist to verify certificates, so an empty one is a check whose content got lost. */
+const neverEmpty: ReadonlySet<unknown> = new Set(['frontend', 'validation']);
+
 /**
  * Helm charts render empty fields, and the API server drops them. Next to an unknown field, an empty one stays an error:
  * its content is probably indented wrongly.
@@ -42,7 +45,9 @@ export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at
 function withoutNulls(findings: readonly Finding[]): readonly Finding[] {
   const above = ({ path }: Finding): string => formatPath(path.slice(0, -1));
   const doubtful = new Set(findings.filter(({ code }) => code.startsWith('Unknown')).map(above));
-  return findings.filter((finding) => !isWithoutValue(finding) || doubtful.has(above(finding)));
+  return findings.filter(
+    (finding) => !isWithoutValue(finding) || neverEmpty.has(finding.path.at(-1)) || doubtful.has(above(finding)),
+  );
 }
 
 /** The first error, for a condition. */

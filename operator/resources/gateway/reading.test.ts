@@ -115,6 +115,14 @@ describe('an invalid object stays known:', () => {
     expect(read.value).toMatchObject({ gatewayClassName: 'a', listeners: [], fault: expect.any(String) });
   });
 
+  it.each([null, { default: { validation: null } }])(
+    'a Gateway with `tls.frontend: %j` has no listeners',
+    (frontend) => {
+      const read = readGateway({ gatewayClassName: 'a', listeners: [listener], tls: { frontend } });
+      expect(read.value).toMatchObject({ listeners: [], fault: expect.stringContaining('has no value') });
+    },
+  );
+
   it('a BackendTLSPolicy keeps its targets', () => {
     const targetRefs = [{ kind: 'Service', name: 'web' }];
     expect(readBackendTlsPolicy({ namespace: 'default', spec: { targetRefs, validation: {} } }).value).toMatchObject({
