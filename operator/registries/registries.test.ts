@@ -90,6 +90,7 @@ async function start(objects: readonly RawObject[], listed: Record<string, Insta
     ips: (service: string) => content(service)?.addresses.map(({ ip }) => ip),
     push: (service: string, instances: Instance[]) => sessions.at(-1)?.watch.report(service, instances),
     ready: (name = 'r') => statuses.all.get(`ServiceRegistry/default/${name}`)?.conditions.at(-1),
+    statuses,
     reasons: () => statuses.all.get('ServiceRegistry/default/r')?.conditions.map(({ reason }) => reason),
   };
 }
@@ -105,6 +106,17 @@ describe('pools with a registry', () => {
     await world.pass();
     expect(world.changed).toEqual([expect.stringContaining('endpoints/default/r/s7/')]);
     expect(world.ips('s7')).toEqual(['10.0.0.1', '10.0.0.2']);
+  });
+
+  it('have a warning while their tags match none of the instances', async () => {
+    const world = await start([registry(), pool('a', { serverTags: ['blue'] })], { a: at('10.0.0.1') });
+    const status = (): string => JSON.stringify(world.statuses.all.get('Pipeline/default/a'));
+    expect(status()).toMatch(/none has one of the tags.*blue.*correct `serverTags`/);
+    world.changed.length = 0;
+    world.push('a', [{ id: 'one', address: '10.0.0.1', port: 80, tags: ['blue'] }]);
+    await world.pass();
+    expect(status()).not.toContain('serverTags');
+    expect(world.changed).toEqual([expect.stringContaining('endpoints/default/r/a/')]);
   });
 
   it('keep their instances unless a second read confirms the loss', async () => {

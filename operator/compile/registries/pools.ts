@@ -59,7 +59,13 @@ export function discoveryOf(read: Reader, pool: Pool, service: string | null, pl
     const registry = registryNamed(read, written, { ...place, path: `${place.path}.${at}serviceRegistry` });
     if (name === '') ignore(`${at}serviceRegistry`, 'no service is looked up in the registry; set `serviceName`');
     else if ('code' in registry) found.push(registry);
-    else lookups.push([registry.namespace, registry.name, name, tags.toSorted()]);
+    else {
+      const lookup: Lookup = [registry.namespace, registry.name, name, tags.toSorted()];
+      lookups.push(lookup);
+      if (tags.length === 0 || !read.get(lacksTagsCell, JSON.stringify(lookup))) continue;
+      const message = `ServiceRegistry ${registry.namespace}/${registry.name} lists instances of ${JSON.stringify(name)}, but none has one of the tags ${JSON.stringify(tags)}; correct \`serverTags\`, or tag the instances`;
+      found.push(diagnostic('SuspiciousValue', place.object, `${place.path}.${at}serverTags`, message));
+    }
   }
   if (lookups.length === 0) return { endpoints: null, found };
   const feeds: Feeds = [service, lookups];
@@ -92,6 +98,23 @@ function unitName(feeds: Feeds): string {
   return `endpoints/${namespace}/${registry}/${readable}/${digest(feeds).slice(0, 16)}`;
 }
 
+function isTagged(instance: DiscoveredAddress, tags: readonly string[]): boolean {
+  return tags.length === 0 || tags.some((tag) => instance.tags.includes(tag));
+}
+
+/** A cell of its own, so that a change of instances does not compile the pipeline again. Key: a Lookup as JSON. */
+const lacksTagsCell: CellKind<boolean> = {
+  name: 'discovery-lacks-tags',
+  level: 1,
+  same: (before, after) => before === after,
+  compute(key, read) {
+    // discoveryOf() wrote the key.
+    const [namespace, name, service, tags] = JSON.parse(key) as Lookup;
+    const all = read.get(discovered, keyOf(discoveredKey(`${namespace}/${name}`, service))) ?? [];
+    return all.length > 0 && !all.some((each) => isTagged(each, tags));
+  },
+};
+
 type Address = EndpointsContent['addresses'][number];
 
 /** Key: Feeds as JSON. */
@@ -111,7 +134,7 @@ const discoveryCell: CellKind<Output> = {
       const source = find(read, 'ServiceRegistry', namespace, name)?.source;
       if (source !== undefined) sources.set(registry, source);
       const all = read.get(discovered, keyOf(discoveredKey(registry, wanted)));
-      const tagged = (all ?? []).filter((each) => tags.length === 0 || tags.some((tag) => each.tags.includes(tag)));
+      const tagged = (all ?? []).filter((each) => isTagged(each, tags));
       shares.push(...sharesOf(tagged, { from, ...(isTenants(read, namespace) && { outside: true }) }));
       return { registry, service: wanted, known: all !== null };
     });
