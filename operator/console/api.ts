@@ -27,7 +27,7 @@ export interface ConsoleReads {
   '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
-  /** Most urgent first, at most 20. */
+  /** Most urgent first; at most 10 routes and 10 listeners. */
   '/api/problems': { query: Record<string, never>; response: readonly ProblemRow[] };
   '/api/troubles': { query: Record<string, never>; response: Listing<Trouble> };
   '/api/proxies': { query: Record<string, never>; response: ProxyList };
@@ -148,7 +148,7 @@ export interface ProblemRow {
   readonly since: number | null;
   /** Null while it continues. */
   readonly until: number | null;
-  /** These three are empty if they are unknown, or if the person may not see them. */
+  /** `cause`, `changes` and `lastFailure` are empty if they are unknown, or if the person may not see them. */
   readonly cause: { readonly object: ObjectRef | null; readonly text: string } | null;
   readonly changes: readonly { readonly what: string; readonly time: number }[];
   readonly lastFailure: string;

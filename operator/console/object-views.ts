@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { unitReferences, type AnyUnit } from '#proxy/contract/units.ts';
-import { stateLines } from '#operator/commands/state-lines.ts';
 import { askStates } from '#operator/peers/fleet-states.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -16,6 +15,7 @@ import { stepTraffic } from './figure-views.ts';
 import { flowOf } from './flow.ts';
 import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
 import { Refusal } from './refusal.ts';
+import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 
 const worstFirst = ['error', 'warning', 'pending', 'ok'] as const satisfies readonly Health[];
@@ -133,10 +133,8 @@ async function statesOf(
   const page = await askStates(control.askFleet);
   const names = new Set(units.map(({ name }) => name));
   const own = page.states.filter(({ unit }) => names.has(unit)).toSorted((a, b) => +b.degraded - +a.degraded);
-  // With a total of one, the sentence names no proxies.
-  const proxies = rights.proxies ? page.proxies : 1;
   return own.map((state) => ({
-    text: stateLines({ states: [state], proxies, truncated: false }, now()).join(''),
+    text: stateText({ rights, now }, state, page.proxies),
     degraded: state.degraded,
   }));
 }

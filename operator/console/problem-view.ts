@@ -43,7 +43,7 @@ export async function listProblems(context: ViewContext): Promise<ProblemRow[]> 
   });
 }
 
-/** A cause can name the filters and pools of a pipeline, and the addresses behind a Service. */
+/** Whether the viewer may get a pipeline with its pools and Services. A cause can name any of them. */
 function seesAllOf(context: ViewContext, name: string): boolean {
   const unit = context.catalogue.unit(name);
   if (unit === undefined) return false;

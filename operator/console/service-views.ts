@@ -1,13 +1,13 @@
 // What the gateway serves besides routes: the services of the mesh, and MQTT brokers.
 
 import type { z } from 'zod';
-import { stateLines } from '#operator/commands/state-lines.ts';
 import { askStates } from '#operator/peers/fleet-states.ts';
 import { readMesh } from '#operator/top/mesh.ts';
 import type { Unit } from '#proxy/contract/units.ts';
 import type { BrokerRow, Listing, MeshListing } from './api.ts';
 import { maySee, objectOf } from './catalogue.ts';
 import { matcher, pageOf, type listQuery } from './listing.ts';
+import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 
 type Query = z.infer<typeof listQuery>;
@@ -24,17 +24,15 @@ export function visibleBrokers({ catalogue, rights }: ViewContext): Unit<'broker
 }
 
 export async function listBrokers(context: ViewContext, query: Query): Promise<Listing<BrokerRow>> {
-  const { catalogue, control, now, rights } = context;
+  const { catalogue, control } = context;
   const page = await askStates(control.askFleet);
   return pageOf(visibleBrokers(context), query, (unit): BrokerRow => {
     const listeners = catalogue.usersOf(unit.name).filter(({ kind }) => kind === 'listener');
     const own = page.states.filter((state) => state.unit === unit.name).toSorted((a, b) => +b.degraded - +a.degraded);
-    const states = own.map((state) => {
-      // The subject names the host of a proxy. With a total of one, the rest of the sentence does not.
-      const shown = { ...state, object: '', subject: rights.proxies ? state.subject : 'broker' };
-      const text = stateLines({ states: [shown], proxies: 1, truncated: false }, now()).join('');
-      return { text, degraded: state.degraded };
-    });
+    const states = own.map((state) => ({
+      text: stateText(context, { ...state, object: '' }, 1),
+      degraded: state.degraded,
+    }));
     return {
       id: unit.name,
       object: objectOf(unit),

@@ -35,7 +35,9 @@ export function MeshView() {
           listing.total > 0 ? (
             <>
               {listing.isPartial && (
-                <Notice tone="warning">A replica of the operator did not answer, so its sidecars are missing.</Notice>
+                <Notice tone="warning">
+                  A replica of the operator did not answer, so its sidecars are not counted.
+                </Notice>
               )}
               <div class="card">
                 <Table title="Services" columns={columns} rows={listing.rows} keyOf={({ name }) => name} />

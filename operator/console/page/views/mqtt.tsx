@@ -14,7 +14,10 @@ export function MqttView() {
   const brokers = useRead('/api/brokers', { limit: 500 }, 3000);
   return (
     <>
-      <Heading title="MQTT" about="The brokers with their clients and messages. Totals count from a broker's start." />
+      <Heading
+        title="MQTT"
+        about="The brokers with their clients and messages. Totals are counted since each broker started."
+      />
       <Loaded reading={brokers}>
         {({ rows }) =>
           rows.length > 0 ? (

@@ -1,0 +1,16 @@
+// A live state as a sentence, which names proxies only to those who may see them.
+
+import { stateLines } from '#operator/commands/state-lines.ts';
+import type { ReportedState } from '#proxy/contract/live-state.ts';
+
+interface Viewing {
+  readonly rights: { readonly proxies: boolean };
+  readonly now: () => number;
+}
+
+/** `total` is the number of proxies. If it is one, the sentence does not list those that have the state. */
+export function stateText({ rights, now }: Viewing, state: ReportedState, total: number): string {
+  // The subject of a broker names the host of its proxy.
+  const shown = state.kind === 'broker' && !rights.proxies ? { ...state, subject: 'broker' } : state;
+  return stateLines({ states: [shown], proxies: rights.proxies ? total : 1, truncated: false }, now()).join('');
+}
