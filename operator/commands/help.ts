@@ -34,7 +34,7 @@ const everywhere = ['-A, --all-namespaces', 'objects of all namespaces'] as cons
 
 function objectPage(usage: string, about: string, first: readonly (readonly [string, string])[]): string {
   const api = 'It needs a gateway that runs from a folder with --api-addr; in a cluster, use kubectl.';
-  const data = 'Custom data is named by `customdatakind [NAME …]` and `customdata KIND [ID …]`.';
+  const data = 'For custom data, use `customdatakind [NAME …]` or `customdata KIND [ID …]` in place of a kind.';
   const codes = 'Exit code 1 if the gateway refuses, 2 for incorrect usage.';
   return `easegress ${usage} [flags]\n\n${about}\n${api}\n${data}\n${codes}\n\n${describeFlags(objectSettings, { first })}`;
 }

@@ -263,9 +263,9 @@ export function expectSuccess({ status, text }: Pick<Answer, 'status' | 'text'>)
   if (status === 401 || status === 403) {
     throw new RegistryError('Unauthorized', `${answered}; check \`auth\` and its permissions`);
   }
-  // A load balancer answers so for a registry that is down. The short back-off finds it soon after it is back.
+  // A load balancer sends these for a registry that is down. `Unreachable` has the short back-off, so recovery is quick.
   if (status >= 502 && status <= 504) throw new RegistryError('Unreachable', `${answered}; it is down or starting`);
-  // These are the words of Go, nginx and Tomcat.
+  // Go, nginx and Tomcat answer with these texts if a TLS port gets plain HTTP.
   if (status === 400 && /to (?:an )?HTTPS|requires TLS/.test(text.slice(0, 1000))) {
     throw new RegistryError('TLSFailed', 'the registry expects TLS; use `https://` in `endpoints`');
   }

@@ -18,7 +18,7 @@ export function registerRegistryMetrics(metrics: Metrics, { followed }: Registri
   gauge('easegress_registry_services', 'Services of a registry that pools name.', ({ uses }) => uses.size);
   gauge(
     'easegress_registry_services_empty',
-    'Those of them for which the registry lists no instance.',
+    'Services that pools name and for which the registry lists no instance.',
     ({ watcher }) => watcher?.counts().empty.length ?? 0,
   );
   gauge(

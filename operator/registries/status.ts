@@ -42,7 +42,7 @@ const scopes: Readonly<Record<RegistryType, string>> = {
   zookeeper: ' and `zookeeper.prefix`',
 };
 
-/** What a live registry has that explains a 503. It leaves out numbers that move, because each change is a write. */
+/** Why pools of a live registry may answer 503. The text has no counts, because each change of it is a write of status. */
 export function remarksOf(type: RegistryType, { empty, dropped, expired }: Counts): string {
   const remarks = [
     empty.length > 0 && `There is no instance of ${listOf(empty)}; check \`serviceName\`${scopes[type]}.`,

@@ -3,7 +3,7 @@
 import { readAnswers, type AskFleet } from '#operator/publish/ask-fleet.ts';
 import { departureList, departuresQuestion, type Departure } from '#operator/publish/departures.ts';
 
-/** Newest first. One that has moved to another replica of the operator has not left. */
+/** Newest first. A proxy that has moved to another replica of the operator has not left. */
 export async function readGoneProxies(askFleet: AskFleet): Promise<Departure[]> {
   const departures = readAnswers(await askFleet(departuresQuestion, null), departureList)
     .answers.flatMap(({ value }) => value)

@@ -69,7 +69,7 @@ function placed({ spec }: Pod, container: { readonly args: readonly string[] }, 
   return [{ op: 'replace', path: `${path}/${index}`, value: container }];
 }
 
-/** Probes that run curl call the Pod itself, and the SDKs of clouds get their credentials from the other hosts. */
+/** These bypass the sidecar: loopback for probes that run curl, and the hosts from which cloud SDKs get credentials. */
 const directHosts = 'localhost,127.0.0.1,::1,169.254.169.254,169.254.170.23,metadata.google.internal';
 
 /** Programs differ in which spelling they read. A container that sets one of them keeps its own value. */

@@ -71,7 +71,7 @@ export async function convertCommand(argv: readonly string[], terminal: Terminal
 
 /**
  * Ingresses of ingress-nginx mean what they meant there, also if the operator does not serve that class. Existing routes are
- * read even if it does not serve them, so that the result overwrites none.
+ * read even if it does not serve them, so that the result overwrites none of them.
  */
 function forConversion(asked: CommandArguments, terminal: Terminal): CommandArguments {
   const adopt: CommandArguments['adopt'] = (flags, place) => {

@@ -66,7 +66,7 @@ export class RuleWriter {
     const { defaultBackend, nginx } = this.ingress.spec;
     const holder = members.find(({ spec }) => spec.defaultBackend !== null);
     if (holder !== undefined) return holder === this.ingress ? defaultBackend : null;
-    // In ingress-nginx, a redirect of the host's oldest Ingress also applies to them. It never reaches the backend.
+    // In ingress-nginx, a redirect of the host's oldest Ingress also applies to such requests, so the backend gets none.
     const redirectsAll = members[0] === this.ingress && nginx?.isNginxClass === true && nginx.route.redirect !== null;
     return redirectsAll ? (paths[0]?.backend ?? null) : null;
   }

@@ -59,7 +59,7 @@ export async function namedDeletions(resource: DataResource, asked: ObjectArgume
   return [deleteEntries(server, kind, () => Promise.resolve(all ? { rebuild: true } : { delete: ids }))];
 }
 
-/** Entries go first, because a kind takes its entries with it. */
+/** Entries go first, because deleting a kind also deletes its entries. */
 export function listedDeletions(server: string, documents: readonly DataDocument[]): Change[] {
   const of = (resource: DataResource): DataDocument[] => documents.filter(({ kind }) => kind === resource);
   const entries = of('CustomData').map(({ name, list }) =>
@@ -73,7 +73,7 @@ export function listedDeletions(server: string, documents: readonly DataDocument
 
 interface Found<Value> {
   readonly values: readonly Value[];
-  /** Those that the user has typed. */
+  /** The names on the command line. */
   readonly names: readonly string[];
   readonly table: readonly (readonly string[])[];
 }
