@@ -85,6 +85,7 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
     const remedy = 'docs/tracing.md lists those that are read; most need OTEL_TRACES_EXPORTER=otlp';
     log.warn({ variables: settings.otel.unused, remedy }, 'variables of OpenTelemetry have no effect');
   }
+  for (const reason of settings.otel?.mistakes ?? []) log.warn({ reason }, 'an export of OpenTelemetry is off');
   const metrics = createMetrics(log);
   run.use(watchClockJumps({ metrics, log }));
   let taken = (): string | null => 'loading units from the state folder';

@@ -6,7 +6,7 @@ import { proxyTracingOf } from './tracing-settings.ts';
 function read(env: Record<string, string>, ...argv: string[]) {
   const settings = readProxySettings(argv, env);
   const logs = accessLogSettings(settings).accessLogTuning.otlp;
-  return { tracing: proxyTracingOf(settings, 'p'), logs, unused: settings.otel?.unused };
+  return { tracing: proxyTracingOf(settings, 'p'), logs, ...settings.otel };
 }
 
 const vendor = {
@@ -69,6 +69,8 @@ it.each([
   ['OTEL_EXPORTER_OTLP_HEADERS', 'canary'],
   ['OTEL_EXPORTER_OTLP_PROTOCOL', 'http'],
   ['OTEL_TRACES_SAMPLER', 'xray'],
-])('refuses %s=%s', (name, value) => {
-  expect(() => read({ ...traces, [name]: value })).toThrow(new RegExp(`^(?!.*canary).*${name}`));
+])('starts without tracing for %s=%s, and says why', (name, value) => {
+  const { tracing, mistakes } = read({ ...traces, [name]: value });
+  expect(tracing.collectors).toBeUndefined();
+  expect(mistakes).toEqual([expect.stringMatching(new RegExp(`^(?!.*canary).*${name}`))]);
 });

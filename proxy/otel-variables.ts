@@ -2,7 +2,8 @@
 // (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/).
 //
 // Unlike in an SDK, an export needs OTEL_TRACES_EXPORTER or OTEL_LOGS_EXPORTER. Some clusters give every Pod an endpoint,
-// and a gateway must not start to export all of its requests for that reason alone.
+// and a gateway must not start to export all of its requests for that reason alone. For the same reason, a mistake in
+// these variables turns its export off but does not stop the proxy.
 
 import { collectorUrl } from '#proxy/contract/collector.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
@@ -17,6 +18,8 @@ export interface OtelVariables {
   readonly resource: Readonly<Record<string, string>>;
   /** Names of variables that are set but have no effect. */
   readonly unused: readonly string[];
+  /** Why an export that was asked for is off. */
+  readonly mistakes: readonly string[];
 }
 
 /** Returns the value of the first variable that is not empty. Names are without `OTEL_`. */
@@ -34,7 +37,17 @@ export function readOtelVariables(
     const [name] = found;
     return name === undefined ? null : { name, value: env[name]?.trim() ?? '' };
   };
-  if (take('SDK_DISABLED')?.value.toLowerCase() === 'true') return { defaults: {}, resource: {}, unused: [] };
+  const mistakes: string[] = [];
+  if (take('SDK_DISABLED')?.value.toLowerCase() === 'true') return { defaults: {}, resource: {}, unused: [], mistakes };
+  const unlessMistaken = (read: () => Environment): Environment => {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof SettingsError)) throw error;
+      mistakes.push(error.message);
+      return {};
+    }
+  };
   const exports = (signal: string): boolean => {
     const exporters = env[`OTEL_${signal}_EXPORTER`]?.toLowerCase().replaceAll(' ', '').split(',') ?? [];
     if (exporters.includes('otlp') || exporters.includes('none')) take(`${signal}_EXPORTER`);
@@ -43,13 +56,12 @@ export function readOtelVariables(
   const resource = resourceOf(take, unused);
   const defaults = {
     EASEGRESS_TRACING_SERVICE_NAME: resource['service.name'] || undefined,
-    ...(stated.tracingEndpoint === '' && exports('TRACES') ? tracingDefaults(take, unused) : {}),
-    ...(stated.accessLogOtlp === '' && exports('LOGS') ? logDefaults(take) : {}),
+    ...(stated.tracingEndpoint === '' && exports('TRACES') ? unlessMistaken(() => tracingDefaults(take, unused)) : {}),
+    ...(stated.accessLogOtlp === '' && exports('LOGS') ? unlessMistaken(() => logDefaults(take)) : {}),
   };
-  return { defaults, resource, unused: [...unused].toSorted() };
+  return { defaults, resource, unused: [...unused].toSorted(), mistakes };
 }
 
-/** These may be meant for other programs, so a mistake does not stop the proxy. */
 function resourceOf(take: Take, unused: Set<string>): Record<string, string> {
   const service = take('SERVICE_NAME');
   const named = service === null ? {} : { 'service.name': service.value };
