@@ -58,7 +58,9 @@ describe('what a person sees', () => {
   });
 
   it('holds no password of a URL in a message', () => {
-    expect(showValue(`http://u:${canary}@h/a@b`, false)).toBe('is "http://<redacted>@h/a@b"');
+    expect(showValue(`http://u:${canary}@h/a`, false)).toBe('is "http://<redacted>@h/a"');
+    // People do not escape the slashes of a password.
+    expect(showValue(`http://u:a@b/${canary}@h`, false)).toBe('is "http://<redacted>@h"');
   });
 
   it('holds no secret of units, and everything else of them', () => {
