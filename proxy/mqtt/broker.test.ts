@@ -17,12 +17,23 @@ import {
   subscriber,
 } from '#test/support/mqtt-device.ts';
 import { defaultBrokerSettings } from './broker-settings.ts';
+import { MemorySession } from './store/memory-session.ts';
 
 function fakeTime(): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
 }
 
 afterEach(() => void vi.useRealTimers());
+
+it('closes a connection after DISCONNECT only when the store has recorded it', async () => {
+  const device = await connected(start().broker, 'a');
+  using close = vi.spyOn(MemorySession.prototype, 'close').mockImplementation(() => {});
+  await device.send({ cmd: 'disconnect' });
+  expect(device.closed).toBe(false);
+  close.mock.lastCall?.[1]?.();
+  await settle();
+  expect(device.closed).toBe(true);
+});
 
 describe('admission', () => {
   it('refuses a client that nothing vouches for, and ignores what it sent after CONNECT', async () => {

@@ -184,7 +184,7 @@ export class Connection implements Receiver {
       const farewell = encodeFarewell(to, reasonCode, text);
       if (farewell) this.#outbox.reply(farewell);
     }
-    this.#outbox.end();
+    if (!link || !this.#ending) this.#outbox.end();
     this.#inbox.clear();
     this.#countBuffered();
     // Unread bytes would make the kernel reset the connection, and the client might lose the last packet.
@@ -192,7 +192,9 @@ export class Connection implements Receiver {
     if (!link) return;
     counters.connections--;
     if (links.get(link.client.clientId) === link) links.delete(link.client.clientId);
-    link.session.close(this.#ending ?? { publishWill: true });
+    // A client that sees its DISCONNECT completed may reconnect to another proxy, which must know what it acknowledged here.
+    if (this.#ending) link.session.close(this.#ending, () => this.#outbox.end());
+    else link.session.close({ publishWill: true });
     try {
       hooks.disconnect?.(link.client, reason);
     } catch (error) {

@@ -163,10 +163,10 @@ export class RedisSession implements Session {
     return this.#run('received', { packetId });
   }
 
-  close({ publishWill, expirySeconds }: Parameters<Session['close']>[0]): void {
-    if (!this.#detach()) return;
+  close({ publishWill, expirySeconds }: Parameters<Session['close']>[0], recorded?: () => void): void {
+    if (!this.#detach()) return recorded?.();
     const capped = expirySeconds && Math.min(expirySeconds, this.#at.home.limits().maxSessionExpirySeconds);
-    this.#at.link.post('close', { ...this.#at.origin, publishWill, expirySeconds: capped });
+    this.#at.link.post('close', { ...this.#at.origin, publishWill, expirySeconds: capped }, recorded);
   }
 
   #run<Kind extends keyof Results>(kind: Kind, fields: object, body?: Buffer): Promise<Results[Kind] | false> {

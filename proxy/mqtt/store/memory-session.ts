@@ -111,7 +111,8 @@ export class MemorySession implements Session {
     return this.#current && this.#state.outbox.received(packetId);
   }
 
-  close(how: Parameters<Session['close']>[0]): void {
+  close(how: Parameters<Session['close']>[0], recorded?: () => void): void {
     if (this.#current) this.#host.close(this.#state, how);
+    recorded?.();
   }
 }

@@ -128,8 +128,14 @@ export interface Session {
   acknowledge(packetId: number): void;
   /** The client sent PUBREC. Send PUBREL after the answer, with 0x92 if it is false. */
   received(packetId: number): Answer<boolean>;
-  /** The connection has ended. A DISCONNECT may have changed the expiry. */
-  close(how: { readonly publishWill: boolean; readonly expirySeconds?: number | undefined }): void;
+  /**
+   * The connection has ended. A DISCONNECT may have changed the expiry. `recorded` runs once all proxies can see this and
+   * every earlier call. It never runs if the store cannot be reached.
+   */
+  close(
+    how: { readonly publishWill: boolean; readonly expirySeconds?: number | undefined },
+    recorded?: () => void,
+  ): void;
 }
 
 export interface SessionSummary {
