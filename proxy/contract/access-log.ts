@@ -86,14 +86,9 @@ export function parseTemplate(template: string): { readonly variables: TemplateV
   return { variables, rest: template.slice(from) };
 }
 
-/** The template of a tenant, whose lines say where they come from. */
-export function markedTemplate(namespace: string, template: string): string {
-  return `namespace=${namespace} ${template}`;
-}
-
-/** Whether its lines are meant to be JSON objects, apart from that mark. */
+/** Whether its lines are meant to be JSON objects. */
 export function isJsonTemplate(template: string): boolean {
-  return /^(?:namespace=[\w.-]+ )?\s*\{\s*"/.test(template);
+  return /^\s*\{\s*"/.test(template);
 }
 
 export function isPlainVariable(name: string): name is PlainVariable {
