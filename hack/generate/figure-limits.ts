@@ -1,6 +1,7 @@
 // The rows of the figures of `top` and the console on the page of limits.
 
 import { fleetAnswerMs, maxPerProxy, maxShared } from '#operator/publish/ask-fleet.ts';
+import { keptMs, maxKept } from '#operator/publish/departures.ts';
 import { maxPerUnit, maxUnits } from '#operator/top/recent-changes.ts';
 import { mostFigureBytes } from '#proxy/figures/open-figures.ts';
 import { mostCodes } from '#proxy/figures/period.ts';
@@ -24,6 +25,12 @@ export function figureRows(size: (bytes: number) => string): (readonly [string, 
       `${maxShared.toLocaleString('en')}, and ${maxPerProxy} per proxy at a time`,
       'none',
       `they wait up to ${fleetAnswerMs / 1000} s for a proxy, or are refused; \`easegress_operator_fleet_questions_total\``,
+    ],
+    [
+      'disconnected proxies that an operator remembers',
+      `${maxKept}, for ${keptMs / 60_000} minutes`,
+      'none',
+      'the oldest are forgotten',
     ],
     [
       'changes that `top` remembers',

@@ -10,8 +10,8 @@ export type Departure = z.infer<typeof departure>;
 export const departureList = z.array(departure);
 
 /** As long as the figures reach back. */
-const keptMs = 15 * 60_000;
-const maxKept = 100;
+export const keptMs = 15 * 60_000;
+export const maxKept = 100;
 const maxNameLength = 256;
 
 export class Departures {
