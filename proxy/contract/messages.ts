@@ -24,7 +24,7 @@ import { asOf } from './as-of.ts';
  * Minor: additions that an older side is not sent, or may ignore. Major: refused. What a version brought is listed in
  * docs/push-protocol.md; one that is on main is not extended, because proxies that speak it may be running.
  */
-export const protocolVersion = { major: 1, minor: 15 } as const;
+export const protocolVersion = { major: 1, minor: 16 } as const;
 /** The first minor version that supports `tickets`. */
 export const ticketsSince = 1;
 /** The same for units over `maxUnitBytes`. */
