@@ -53,6 +53,10 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   requestId = '';
   /** Set by the request path. */
+  sentTarget: string;
+  /** Set by the request path. */
+  sentAuthority: string;
+  /** Set by the request path. */
   pathPrefix = '';
   /** Set by the request path. */
   maxBodySize = -1;
@@ -107,6 +111,8 @@ export class Context implements RequestContext {
     this.defaultRequest = request;
     this.origin = origin;
     this.realIp = realIp;
+    this.sentTarget = request?.target ?? '';
+    this.sentAuthority = request?.authority ?? '';
   }
 
   get peer(): Peer {
@@ -240,6 +246,8 @@ export class Context implements RequestContext {
     const { peer, startedAt } = this.origin;
     const branch = new Context(null, { peer, startedAt, inform() {} }, this.realIp);
     branch.requestId = this.requestId;
+    branch.sentTarget = this.sentTarget;
+    branch.sentAuthority = this.sentAuthority;
     branch.arrival = this.arrival;
     branch.trace = this.trace;
     branch.packet = this.packet;

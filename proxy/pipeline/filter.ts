@@ -95,6 +95,10 @@ export interface RequestContext {
   readonly realIp: string;
   /** As the access log and upstreams know it; `` when requests have none. */
   readonly requestId: string;
+  /** Path and query as the client sent them, whatever the route and filters have made of `request.target` since. */
+  readonly sentTarget: string;
+  /** The same for `request.authority`. */
+  readonly sentAuthority: string;
   /** `pathPrefix` of the route that the request took; `` when it has none. */
   readonly pathPrefix: string;
   /** Bytes that the body of the client's request may have; -1 = any number. */

@@ -194,6 +194,8 @@ export class RequestRun {
     }
     this.ctx = new Context(request, this.exchange, this.realIp);
     this.ctx.requestId = this.requestId;
+    this.ctx.sentTarget = this.target;
+    this.ctx.sentAuthority = this.authority;
     this.ctx.pathPrefix = this.pathPrefix;
     this.ctx.maxBodySize = limit;
     this.ctx.arrival = this.arrival;
