@@ -122,6 +122,8 @@ const ownerContent = z.strictObject({
   merged: z.literal(true).optional().meta({ since: 14, protects: true }),
   /** For a merged owner: unmatched requests for its hosts do not go on to an owner of all hosts, who may be another tenant. */
   keepsHosts: z.literal(true).optional().meta({ since: 14, protects: true }),
+  /** For a merged owner: a listener without an exact hostname supplies certificates for its hosts only from these namespaces. */
+  certificateNamespaces: strings.optional().meta({ since: 16 }),
   /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/server-names.ts). */
   serverNames: strings.optional().meta({ since: 14 }),
   /** Live units; set only on an https listener. */

@@ -183,5 +183,12 @@ export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | n
   if (owner === null) return null;
   // `rule/KIND/NAMESPACE/…`. If several Ingresses share a host, it belongs to the first.
   const [, , namespace = ''] = owner.ruleNames[0]?.split('/') ?? [];
-  return { name: owner.name, namespace, isGateway: owner.content.serverNames !== undefined || table.hasRoute(host) };
+  const { serverNames } = owner.content;
+  const found = { name: owner.name, namespace, isGateway: serverNames !== undefined || table.hasRoute(host) };
+  const namespaces = table.certificateNamespaces(host);
+  if (namespaces === null) return found;
+  // `owner/KIND/NAMESPACE/…`. A listener with the exact name holds the host, or has the holder's grant.
+  const accepts = (gateway: string): boolean =>
+    namespaces.has(gateway.split('/')[2] ?? '') || (gateway === owner.name && serverNames?.includes(host) === true);
+  return { ...found, accepts };
 }

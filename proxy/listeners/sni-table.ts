@@ -10,6 +10,8 @@ export interface HostOwner {
   readonly namespace: string;
   /** A Gateway, or an owner that shares the host with a route. If it has no certificate, that of any Gateway counts. */
   readonly isGateway?: boolean;
+  /** Between tenants: whether the certificates of a Gateway count, by the name of its unit. */
+  readonly accepts?: (gateway: string) => boolean;
 }
 
 /** An owner that uses a certificate, and its precedence among certificates with the same name. */
@@ -61,7 +63,8 @@ export class SniTable {
     if (first === undefined) return null;
     const owner = this.ownerOf(host);
     if (owner === null) return first.certificate;
-    const own = (use: Use): boolean => use.owner === owner.name;
+    const isOfGateway = (use: Use): boolean => use.isGateway === true && owner.accepts?.(use.owner) !== false;
+    const own = (use: Use): boolean => use.owner === owner.name && (use.isGateway !== true || isOfGateway(use));
     const near = (use: Use): boolean => use.certificate.startsWith(`certificate/${owner.namespace}/`);
     const found = exact?.find(own) ?? wildcard?.find(own) ?? exact?.find(near) ?? wildcard?.find(near);
     if (found !== undefined || owner.isGateway !== true) return found?.certificate ?? null;
@@ -71,8 +74,4 @@ export class SniTable {
   private placeOf(name: string): [Map<string, Use[]>, string] {
     return name.startsWith('*.') ? [this.wildcard, name.slice(1)] : [this.exact, name];
   }
-}
-
-function isOfGateway({ isGateway }: Use): boolean {
-  return isGateway === true;
 }

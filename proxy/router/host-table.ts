@@ -118,6 +118,11 @@ export class HostTable<T = unknown> {
     return this.merged.specificity(host) >= Math.max(0, this.owners.specificity(host));
   }
 
+  /** The namespaces whose Gateways may supply the certificate for a host that has routes. Null if all may. */
+  certificateNamespaces(servername: string): ReadonlyMap<string, unknown> | null {
+    return this.hasRoute(servername) ? this.merged.certificateNamespaces(hostOf(servername) ?? '') : null;
+  }
+
   /** The owner that answers challenges for the host, regardless of who owns the host. */
   chooseSolver(authority: string): OwnerRouter<T> | null {
     const host = hostOf(authority);

@@ -44,6 +44,8 @@ export class MatchIndex<T> {
   size = 0;
   /** Entries whose owners keep their hosts. */
   keepers = 0;
+  /** The `certificateNamespaces` of the owners, each with its number of entries. Null until an owner states any. */
+  certificateNamespaces: Map<string, number> | null = null;
   private readonly exact = new Map<string, Entry<T>[]>();
   /** By prefix without a trailing slash. */
   private readonly prefixes = new Map<string, Entry<T>[]>();
@@ -66,8 +68,7 @@ export class MatchIndex<T> {
       this.longestPrefix = Math.max(this.longestPrefix, path.prefix.length);
     }
     list.splice(list.findLastIndex((other) => compare(other, entry) <= 0) + 1, 0, entry);
-    this.size++;
-    if (entry.owner.content.keepsHosts === true) this.keepers++;
+    this.count(entry, 1);
   }
 
   /** The entry must have been added. */
@@ -76,8 +77,18 @@ export class MatchIndex<T> {
     const list = entry.path.regexp === null ? (map.get(key) ?? []) : this.expressions;
     list.splice(list.indexOf(entry), 1);
     if (map.get(key)?.length === 0) map.delete(key);
-    this.size--;
-    if (entry.owner.content.keepsHosts === true) this.keepers--;
+    this.count(entry, -1);
+  }
+
+  private count({ owner: { content } }: Entry<T>, change: 1 | -1): void {
+    this.size += change;
+    if (content.keepsHosts === true) this.keepers += change;
+    for (const namespace of content.certificateNamespaces ?? []) {
+      const counts = (this.certificateNamespaces ??= new Map<string, number>());
+      const entries = (counts.get(namespace) ?? 0) + change;
+      if (entries === 0) counts.delete(namespace);
+      else counts.set(namespace, entries);
+    }
   }
 
   /** Throws EffortError. */

@@ -80,6 +80,12 @@ export class MergedRoutes<T> {
     return this.byHost.specificity(host);
   }
 
+  /** Of the routes with the most specific pattern for the host; null if they state none. */
+  certificateNamespaces(host: string): ReadonlyMap<string, unknown> | null {
+    const namespaces = this.byHost.best(host)?.certificateNamespaces ?? null;
+    return namespaces?.size === 0 ? null : namespaces;
+  }
+
   /** As OwnerRouter.route(). `out.owner` is the winner. */
   route(rival: Rival<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
     if (rival === null) out.reset(null, decodedPathOf(head.target));

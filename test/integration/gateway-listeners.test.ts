@@ -121,3 +121,36 @@ describe('an HTTPS listener', () => {
     expect(await served('c.test')).toBe('a.test, x.a.test');
   });
 });
+
+describe('with strict tenancy, the certificate for the host of a route', () => {
+  it.each([
+    ['no hostname', undefined],
+    ['the same wildcard', '*.shop.test'],
+    ['a narrower wildcard', '*.eu.shop.test'],
+  ])('does not come from a listener of another tenant with %s', async (_, hostname) => {
+    const port = await reservePort();
+    const allowedRoutes = { namespaces: { from: 'All' } };
+    const route = (name: string): Fields => ({
+      apiVersion: 'gateway.networking.k8s.io/v1',
+      kind: 'HTTPRoute',
+      metadata: { namespace: 'shop', name },
+      spec: { parentRefs: [{ namespace: 'platform', name: 'web' }], hostnames: [`${name}.eu.shop.test`], rules: [{}] },
+    });
+    const objects = manifest(
+      // The first by name opens the port, and supplies its default certificate.
+      secret('admin', 'tls', 'default.test'),
+      gateway('admin', { listeners: [listener('any', port, ['tls'])] }),
+      secret('intruder', 'tls', 'www.eu.shop.test', 'api.eu.shop.test', 'own.eu.shop.test'),
+      gateway('intruder', { listeners: [listener('wild', port, ['tls'], hostname)] }),
+      secret('platform', 'tls', 'www.eu.shop.test', '*.shop.test'),
+      gateway('platform', { listeners: [{ ...listener('wild', port, ['tls'], '*.shop.test'), allowedRoutes }] }),
+      route('www'),
+      route('api'),
+    );
+    await using _world = await startWorld({ manifests: { 'a.yaml': objects }, operatorFlags: { tenancy: 'strict' } });
+    const names = async (servername: string): Promise<string> => (await askTls({ port, servername })).names;
+    expect(await names('www.eu.shop.test')).toBe('www.eu.shop.test, *.shop.test');
+    // The route's Gateway has no certificate for this name.
+    expect(await names('api.eu.shop.test')).toBe('default.test');
+  });
+});

@@ -97,7 +97,12 @@ function portUnits(compiling: Compiling, unit: string, listeners: readonly Attac
   const precedence = { rank: 1, createdAt, key: `${namespace}/${name} ${kind}` };
   const names = rules.map((rule) => rule.unit.name);
   const content: OwnerContent = { ...ownerContent(unit, precedence, names), merged: true };
-  if (isStrict(read) && listeners[0]?.listener.placement.kind === 'shared') content.keepsHosts = true;
+  const first = listeners[0]?.listener;
+  if (isStrict(read) && first?.placement.kind === 'shared') {
+    content.keepsHosts = true;
+    const parents = listeners.map(({ listener }) => listener.parent.split('/')[1] ?? '');
+    if (first.scheme === 'https') content.certificateNamespaces = [...new Set([namespace, ...parents])].toSorted();
+  }
   const port = unit.slice(unit.lastIndexOf(':') + 1);
   const audience = unit.split('/')[1];
   return [emit('owner', `owner/${kind}/${namespace}/${name}/${audience}/${port}`, content, [parsed.source]), ...rules];
