@@ -10,12 +10,20 @@ export function claimsOfVerified(token: string): JwtClaims {
 
 /** `realm_access.roles` may be the name of a claim, or lead into one. */
 export function claimValues(claims: JwtClaims, name: string): string[] {
-  let value: unknown = claims;
-  if (Object.hasOwn(claims, name)) value = claims[name];
-  else for (const part of name.split('.')) value = memberOf(value, part);
+  const value = Object.hasOwn(claims, name) ? claims[name] : nested(claims, name);
   // RFC 8693 4.2: scopes are separated by spaces. Conditions on `scp` may also match its whole text.
   if (name === 'scp' && typeof value === 'string') return [value, ...value.split(' ')];
   return name === 'scope' && typeof value === 'string' ? value.split(' ') : textsOf(value);
+}
+
+/** Each dot either leads into an object or is part of a name, as in `kubernetes.io.namespace`. Shorter names come first. */
+function nested(value: unknown, path: string): unknown {
+  if (value === undefined) return undefined;
+  for (let dot = path.indexOf('.'); dot !== -1; dot = path.indexOf('.', dot + 1)) {
+    const found = nested(memberOf(value, path.slice(0, dot)), path.slice(dot + 1));
+    if (found !== undefined) return found;
+  }
+  return memberOf(value, path);
 }
 
 function memberOf(value: unknown, name: string): unknown {

@@ -87,10 +87,12 @@ function readPublicKey(pem: string): KeyObject {
 export function keysOfSet(json: string, only?: JwtAlgorithm): JwtKeys {
   const keys = new JwtKeys();
   let found = false;
-  for (const jwk of membersOf(json)) {
+  for (const member of membersOf(json)) {
+    if (typeof member !== 'object' || member === null) continue;
+    const jwk = withoutEmptyMembers(member);
     const key = usableKey(jwk);
     if (key === null) continue;
-    const { alg, kid } = jwk as { readonly alg?: unknown; readonly kid?: unknown };
+    const { alg, kid } = jwk;
     for (const algorithm of jwtAlgorithms) {
       if (isSymmetric(algorithm) || (only ?? algorithm) !== algorithm || (alg ?? algorithm) !== algorithm) continue;
       if (keys.add(algorithm, typeof kid === 'string' ? kid : undefined, key)) found = true;
@@ -116,9 +118,15 @@ function membersOf(json: string): readonly unknown[] {
   return members;
 }
 
-function usableKey(jwk: unknown): KeyObject | null {
-  if (typeof jwk !== 'object' || jwk === null) return null;
-  const { use = 'sig', key_ops: uses = ['verify'] } = jwk as Readonly<Record<string, unknown>>;
+/** Some issuers write the members that they do not use as `null`, `""` or `[]`. */
+export function withoutEmptyMembers(object: object): Readonly<Record<string, unknown>> {
+  const isEmpty = (value: unknown): boolean =>
+    value === null || value === '' || (Array.isArray(value) && value.length === 0);
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));
+}
+
+function usableKey(jwk: Readonly<Record<string, unknown>>): KeyObject | null {
+  const { use = 'sig', key_ops: uses = ['verify'] } = jwk;
   if (use !== 'sig' || !Array.isArray(uses) || !uses.includes('verify')) return null;
   try {
     return createPublicKey({ key: jwk as JsonWebKeyInput['key'], format: 'jwk' });

@@ -2,6 +2,7 @@ import { createHmac, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { base64url, CompactSign, exportJWK, SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
 import { type JwtAlgorithm, jwtAlgorithms } from './algorithms.ts';
+import { claimValues } from './claims.ts';
 import { type JwtKeys, keysOfSet, publicKeys, secretKeys } from './keys.ts';
 import { checkToken } from './token.ts';
 
@@ -166,4 +167,34 @@ describe('a public key', () => {
   ] as const)('%s cannot be used', (_, algorithm, pem, message) => {
     expect(() => publicKeys(algorithm, pem)).toThrow(message);
   });
+});
+
+describe('a key with members that say nothing', () => {
+  it.each([null, '', []])('is used if they are %j', async (empty) => {
+    const unused = Object.fromEntries(['alg', 'use', 'key_ops', 'kid', 'crv', 'd', 'x5c'].map((name) => [name, empty]));
+    const keys = keysOfSet(JSON.stringify({ keys: [empty, { ...(await exportJWK(rsa.publicKey)), ...unused }] }));
+    for (const header of [{}, { kid: '' }, { kid: 'one' }]) {
+      expect(checkToken(await sign('RS256', {}, header), keys, now)).toEqual({ sub: 'ada' });
+    }
+  });
+});
+
+describe('the name of a claim', () => {
+  const claims = {
+    'kubernetes.io': { namespace: 'shop', pod: { name: 'web' } },
+    resource_access: { 'shop.example': { roles: ['admin'] }, shop: { roles: ['guest'] } },
+    'a.b': 'whole',
+    a: { b: 'nested', 'c.d': 'long', c: { d: 'short' } },
+  };
+
+  it.each([
+    ['kubernetes.io.namespace', ['shop']],
+    ['kubernetes.io.pod.name', ['web']],
+    ['resource_access.shop.example.roles', ['admin']],
+    ['resource_access.shop.roles', ['guest']],
+    ['a.b', ['whole']],
+    ['a.c.d', ['short']],
+    ['kubernetes.io.constructor.name', []],
+    ['kubernetes.namespace', []],
+  ])('%s leads to %j', (name, values) => expect(claimValues(claims, name)).toEqual(values));
 });

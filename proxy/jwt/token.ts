@@ -83,7 +83,7 @@ function readHeader(text: string): JwtHeader | null {
   const { alg, kid, crit } = objectIn(text) ?? {};
   // An extension that has to be understood (RFC 7515 4.1.11), and we know none.
   if (typeof alg !== 'string' || crit !== undefined) return null;
-  return { algorithm: alg, id: typeof kid === 'string' ? kid : undefined };
+  return { algorithm: alg, id: typeof kid === 'string' && kid !== '' ? kid : undefined };
 }
 
 function objectIn(base64url: string): Readonly<Record<string, unknown>> | null {

@@ -9,6 +9,8 @@ import { RareWarning, type Warn } from './rare-warning.ts';
 export interface Background<T> {
   /** Null until it was fetched once. */
   readonly value: T | null;
+  /** The last fetch has failed. */
+  readonly isFailing: boolean;
   /** Fetches again, unless that was done within the last 10 s. Resolves when it is over, whatever came of it. */
   renew(): Promise<void>;
 }
@@ -54,6 +56,10 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
     this.warning = new RareWarning(options.fields, kit.warn);
     if (this.value === null) this.start();
     else this.settled();
+  }
+
+  get isFailing(): boolean {
+    return this.failures > 0;
   }
 
   [Symbol.dispose](): void {

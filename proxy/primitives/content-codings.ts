@@ -13,3 +13,8 @@ export const contentDecoders: ReadonlyMap<string, Decoder> = new Map<string, Dec
   ['br', brotliDecompressSync],
   ['zstd', zstdDecompressSync],
 ]);
+
+/** No text begins with these bytes (RFC 1952 2.3.1). */
+export function isGzip(bytes: Buffer): boolean {
+  return bytes[0] === 0x1f && bytes[1] === 0x8b;
+}

@@ -7,7 +7,7 @@ import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } f
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
-import { contentDecoders } from '#proxy/primitives/content-codings.ts';
+import { contentDecoders, isGzip } from '#proxy/primitives/content-codings.ts';
 import { explained, statusError } from '#proxy/primitives/outbound-errors.ts';
 
 /** Bytes. Key sets and verdicts have a few KB. */
@@ -171,8 +171,9 @@ async function readBody(response: IncomingMessage, maxBytes: number): Promise<Bu
   return Buffer.concat(chunks);
 }
 
-/** Calls ask for no compression, but object stores and CDNs send files as they were stored. */
-function decompressed(body: Buffer, coding = ''): Buffer {
+/** Calls ask for no compression, but object stores and CDNs send files as they were stored, even without saying so. */
+function decompressed(body: Buffer, stated = ''): Buffer {
+  const coding = isGzip(body) ? 'gzip' : stated;
   const decode = contentDecoders.get(coding.toLowerCase());
   if (decode === undefined || body.length === 0) return body;
   try {

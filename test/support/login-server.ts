@@ -18,7 +18,18 @@ const shop = {
   redirect_uris: ['https://shop.test/callback', 'https://shop.test/other'],
 };
 
+/** The part of Koa's context that tests use. */
+interface ProviderCall {
+  readonly path: string;
+  status: number;
+  body: unknown;
+  get(header: string): string;
+}
+
+type Middleware = (call: ProviderCall, next: () => Promise<void>) => Promise<void> | void;
+
 interface LoginProvider {
+  use(middleware: Middleware): void;
   callback(): RequestListener;
   interactionFinished(request: IncomingMessage, response: ServerResponse, result: object): Promise<void>;
   readonly Grant: new (of: object) => { addOIDCScope(scope: string): void; save(): Promise<string> };
@@ -33,6 +44,10 @@ export class LoginServer implements AsyncDisposable {
   readonly issuer: string;
   /** Each can be used once. */
   issuesRefreshTokens = false;
+  /** Of `ada`, by where they appear. */
+  groups: { id_token?: readonly string[]; userinfo?: readonly string[] } = {};
+  /** By path, to imitate other providers. */
+  readonly deviations = new Map<string, Middleware>();
   private readonly server: ReturnType<typeof createServer>;
   private answer: RequestListener = () => {};
 
@@ -87,10 +102,10 @@ export class LoginServer implements AsyncDisposable {
       expiresWithSession: () => false,
       pkce: { required: () => true },
       conformIdTokenClaims: false,
-      claims: { openid: ['sub'], profile: ['name'] },
+      claims: { openid: ['sub'], profile: ['name', 'groups'] },
       findAccount: (_: unknown, accountId: string) => ({
         accountId,
-        claims: () => ({ sub: accountId, name: 'Ada Ü.' }),
+        claims: (use: 'id_token' | 'userinfo') => ({ sub: accountId, name: 'Ada Ü.', groups: this.groups[use] }),
       }),
       interactions: { url: () => '/log-in' },
       async loadExistingGrant({ oidc }: { readonly oidc: { readonly session: { readonly accountId: string } } }) {
@@ -107,6 +122,7 @@ export class LoginServer implements AsyncDisposable {
         resourceIndicators: { enabled: true, getResourceServerInfo: () => jwt },
       },
     }) as LoginProvider;
+    provider.use((call, next) => (this.deviations.get(call.path) ?? (() => next()))(call, next));
     const others = provider.callback();
     this.answer = (request, response) => {
       // The custom user info endpoint of providers without OpenID Connect.
@@ -115,6 +131,26 @@ export class LoginServer implements AsyncDisposable {
       if (request.url !== '/log-in') return others(request, response);
       void provider.interactionFinished(request, response, { login: { accountId: 'ada' } });
     };
+  }
+
+  /** Changes the JSON responses of one endpoint. */
+  edit(path: string, change: (json: Record<string, unknown>) => unknown): void {
+    this.deviations.set(path, async (call, next) => {
+      await next();
+      call.body = change(call.body as Record<string, unknown>);
+    });
+  }
+
+  fail(path: string, status: number, body: unknown = '<html>'): void {
+    this.deviations.set(path, (call) => void Object.assign(call, { body, status }));
+  }
+
+  /** Like Authelia and Hydra. oidc-provider itself takes a secret in both ways. */
+  requireBasicAuth(path: string): void {
+    this.deviations.set(path, async (call, next) => {
+      if (call.get('authorization') === '') Object.assign(call, { body: { error: 'invalid_client' }, status: 401 });
+      else await next();
+    });
   }
 
   /** Answers nothing from now on. */

@@ -3,6 +3,8 @@
 
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
+import { statusError } from '#proxy/primitives/outbound-errors.ts';
+import { type OAuthAnswer, OAuthClient, postForm } from '../oauth-client.ts';
 import { credentialsOf } from './credentials.ts';
 import type { IntrospectionSpec } from './oauth2-schema.ts';
 import { type Check, type Refusal, tokenRefusal, unavailable } from './refusals.ts';
@@ -13,6 +15,14 @@ import { type Verdict, Verdicts } from './verdicts.ts';
 /** Characters. */
 const longestToken = 16_384;
 const patienceMs = 5000;
+/** Some servers report an inactive token as an error. Other errors are about the gateway or the server. */
+const tokenErrors: ReadonlySet<string> = new Set([
+  'invalid_grant',
+  'invalid_token',
+  'token_expired',
+  'token_inactive',
+  'unsupported_token_type',
+]);
 
 interface TokenVerdict extends Verdict {
   readonly subject: string;
@@ -53,18 +63,17 @@ function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: stri
   // The `base64` command wraps its output.
   const basic = scope.value(spec.basicAuth ?? '').replace(/\s/g, '');
   // As in Easegress, `clientId` takes precedence over `basicAuth`.
-  const client = clientId === '' ? {} : { client_id: clientId, client_secret: secret };
-  const headers = {
-    'Content-Type': 'application/x-www-form-urlencoded',
-    ...(clientId === '' && basic !== '' ? { Authorization: `Basic ${basic}` } : {}),
-  };
+  const client = new OAuthClient({ id: clientId, secret, method: spec.clientAuthMethod }, scope.outbound);
+  const headers = clientId === '' && basic !== '' ? { Authorization: `Basic ${basic}` } : {};
   const cacheMs = durationMs(spec.cacheDuration);
   const trouble = scope.trouble(url);
   return async (token) => {
-    const body = new URLSearchParams({ token, ...client }).toString();
+    const form = new URLSearchParams({ token });
+    const call = { url, headers, insecure, repeatable: true, signal: AbortSignal.timeout(patienceMs) };
     try {
-      const signal = AbortSignal.timeout(patienceMs);
-      return readAnswer(await scope.outbound.fetch({ url, body, headers, insecure, signal }), cacheMs);
+      const answer =
+        clientId === '' ? postForm(scope.outbound, call, form) : client.post(call, form, 'client_secret_post');
+      return readAnswer(await answer, cacheMs);
     } catch (error) {
       trouble(error);
       return null;
@@ -72,9 +81,11 @@ function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: stri
   };
 }
 
-function readAnswer(text: string, cacheMs: number): TokenVerdict {
-  const answer = objectIn(text);
-  const { active, sub, exp } = answer ?? {};
+function readAnswer({ status, json, error }: OAuthAnswer, cacheMs: number): TokenVerdict {
+  const isRefused = [200, 400, 401, 403].includes(status) && (json['active'] === false || tokenErrors.has(error));
+  if (status !== 200 && !isRefused) throw statusError(status);
+  const { sub, exp } = json;
+  const active = isRefused ? false : json['active'];
   if (typeof active !== 'boolean') throw new Error('the response does not say whether the token is active');
   const end = typeof exp === 'number' ? exp * 1000 : Number.POSITIVE_INFINITY;
   const now = Date.now();
@@ -82,16 +93,7 @@ function readAnswer(text: string, cacheMs: number): TokenVerdict {
   return {
     isGood,
     subject: typeof sub === 'string' ? sub : '',
-    scope: scopeOf(answer ?? {}),
+    scope: scopeOf(json),
     until: isGood ? Math.min(end, now + cacheMs) : now + cacheMs,
   };
-}
-
-function objectIn(text: string): Readonly<Record<string, unknown>> | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? { ...value } : null;
-  } catch {
-    return null;
-  }
 }

@@ -1,9 +1,11 @@
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { gzipSync } from 'node:zlib';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { LoginServer } from '#test/support/login-server.ts';
 import { TestKit } from '#test/support/pipeline-kit.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/primitives/connect-policy.ts';
+import { sourceId } from '#proxy/primitives/sourced-text.ts';
 import { Outbound } from '#proxy/upstream/outbound.ts';
 import { validator } from './filter.ts';
 
@@ -12,6 +14,7 @@ let login: LoginServer;
 beforeAll(async () => {
   login = await LoginServer.start();
 });
+afterEach(() => login.deviations.clear());
 afterAll(() => login[Symbol.asyncDispose]());
 
 class Gateway {
@@ -103,6 +106,31 @@ describe('tokens whose keys the issuer publishes', () => {
     expect(await gateway.status(await login.token('jwt'))).toBe(null);
   });
 
+  it('get 503 for an unknown key only while the issuer is down', async () => {
+    const gateway = new Gateway(spec());
+    const known = await login.token('jwt');
+    const unknown = known.replace(/^[^.]+/, Buffer.from('{"alg":"RS256","kid":"next"}').toString('base64url'));
+    expect(await gateway.status(known)).toBe(null);
+    login.fail('/jwks', 502);
+    gateway.kit.clock.advance(10_000);
+    expect([await gateway.status(unknown), await gateway.status(known)]).toEqual([503, null]);
+    login.deviations.clear();
+    gateway.kit.clock.advance(10_000);
+    expect(await gateway.status(unknown)).toBe(401);
+  });
+
+  it('are checked with a gzipped key set, from the issuer or from a Secret', async () => {
+    const token = await login.token('jwt');
+    const zipped = gzipSync(await (await fetch(`${login.issuer}/jwks`)).text());
+    login.edit('/jwks', () => zipped);
+    expect(await new Gateway(spec()).status(token)).toBe(null);
+    const kit = new TestKit(validator);
+    const jwks = { valueFrom: { secretKeyRef: { name: 'keys', key: 'set' } } };
+    kit.values[sourceId(jwks.valueFrom)] = zipped;
+    const headers = HeaderList.of(['Authorization', `Bearer ${token}`]);
+    expect(new FilterBench(validator, { jwt: { jwks } }, kit).send('/', { headers }).result).toBe('');
+  });
+
   it('are not looked up where the gateway may not connect to', async () => {
     const gateway = new Gateway(spec(), new Outbound(clusterConnectPolicy()));
     login.asked.length = 0;
@@ -141,6 +169,26 @@ describe('tokens that the authorisation server is asked about', () => {
     for (const client of [{ clientSecret: `${secret}\n` }, { clientId: '', basicAuth }]) {
       expect(await new Gateway(spec(client)).status(await login.token('opaque'))).toBe(null);
     }
+  });
+
+  it('pass if the server only takes the secret of the gateway as basic authentication', async () => {
+    login.requireBasicAuth('/token/introspection');
+    const token = await login.token('opaque');
+    expect(await new Gateway(spec()).status(token)).toBe(null);
+    expect(await new Gateway(spec({ clientAuthMethod: 'client_secret_post' })).status(token)).toBe(503);
+    expect(await new Gateway(spec({ clientSecret: 'wrong' })).status(token)).toBe(503);
+  });
+
+  it.each([
+    [400, { error: 'invalid_token' }, 401],
+    [401, { error: 'token_inactive' }, 401],
+    [400, { active: false }, 401],
+    [400, { active: true }, 503],
+    [401, { error: 'invalid_client' }, 503],
+    [500, { active: false }, 503],
+  ])('after %i %j get %i', async (status, body, expected) => {
+    login.fail('/token/introspection', status, body);
+    expect(await new Gateway(spec()).status('a')).toBe(expected);
   });
 
   it('are cached as refused after they were revoked', async () => {

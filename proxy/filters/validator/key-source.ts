@@ -1,7 +1,9 @@
 // Provides the keys that verify tokens: from the spec, a Secret, a file, or the issuer's rotating key set.
 
+import { gunzipSync } from 'node:zlib';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type JwtKeys, JwtKeyError, keysOfSet, publicKeys, secretKeys } from '#proxy/jwt/keys.ts';
+import { isGzip } from '#proxy/primitives/content-codings.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { fileText } from '../file-text.ts';
 import type { TokenSpec } from './jwt-schema.ts';
@@ -10,6 +12,8 @@ import { pemOf } from './key-text.ts';
 export interface KeySource {
   /** Null until the first successful fetch. The object is replaced when the keys change. */
   readonly value: JwtKeys | null;
+  /** The last fetch has failed, so the issuer may have newer keys. */
+  readonly isFailing?: boolean;
   /** Fetches the keys again. Absent for fixed keys. */
   renew?(): Promise<void>;
 }
@@ -31,6 +35,7 @@ function perAlgorithm(read: (text: string, algorithm: Algorithm) => JwtKeys): (t
 
 /** Issuers announce new keys hours or days before they use them. */
 const refreshMs = 300_000;
+const maxSetBytes = 1024 * 1024;
 
 /** Throws when keys of the spec cannot be used. */
 export function keySource(spec: TokenSpec, scope: FilterScope): KeySource {
@@ -52,6 +57,15 @@ function readSet(text: string, algorithm: TokenSpec['algorithm']): JwtKeys {
   }
 }
 
+/** A key set that was downloaded from an object store may still be compressed. */
+function withoutGzip(bytes: Buffer): Buffer {
+  try {
+    return isGzip(bytes) ? gunzipSync(bytes, { maxOutputLength: maxSetBytes }) : bytes;
+  } catch {
+    throw new JwtKeyError(`is not valid gzip of at most ${maxSetBytes} bytes`);
+  }
+}
+
 function keysOf({ algorithm, secret, publicKey = '', jwks = '' }: TokenSpec, scope: FilterScope): JwtKeys {
   const named = (field: string, read: () => JwtKeys): JwtKeys => {
     try {
@@ -61,7 +75,7 @@ function keysOf({ algorithm, secret, publicKey = '', jwks = '' }: TokenSpec, sco
       throw error;
     }
   };
-  if (jwks !== '') return named('jwks', () => setOf(fileText(scope.bytes(jwks)), algorithm));
+  if (jwks !== '') return named('jwks', () => setOf(fileText(withoutGzip(scope.bytes(jwks))), algorithm));
   if (algorithm === undefined) throw new Error('`algorithm` is missing');
   if (publicKey !== '') return named('publicKey', () => publicKeyOf(fileText(scope.bytes(publicKey)), algorithm));
   const bytes = typeof secret === 'string' ? Buffer.from(secret, 'hex') : scope.bytes(secret ?? '');

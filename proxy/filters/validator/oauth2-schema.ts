@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { durationField } from '#proxy/primitives/duration.ts';
 import { flag, text } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
+import { clientAuthMethod } from '../oauth-client-schema.ts';
 import { serverUrl } from '../url-text.ts';
 import { accessTokenSchema, checkJwt, type Finding } from './jwt-schema.ts';
 
@@ -13,6 +14,7 @@ const introspectionSchema = z.strictObject({
   endPoint: serverUrl('URL of the introspection endpoint (RFC 7662).'),
   clientId: text('Client ID of the gateway.').optional(),
   clientSecret: sourced(text('Client secret of the gateway.', 16_384).meta({ secret: true })).optional(),
+  clientAuthMethod: clientAuthMethod.optional(),
   basicAuth: sourced(
     text('Base64 of `id:secret` for basic authentication. Only used without `clientId`.', 16_384).meta({
       secret: true,

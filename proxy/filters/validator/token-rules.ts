@@ -23,7 +23,7 @@ export const tokenFaults = {
   issuer: 'is from another issuer',
   audience: 'is for another audience',
   claims: 'lacks a required claim',
-  unavailable: 'cannot be checked: no keys could be fetched from `jwksUrl`',
+  unavailable: 'cannot be checked: its key could not be fetched from `jwksUrl`',
 } as const;
 
 export type TokenFault = keyof typeof tokenFaults;
@@ -70,6 +70,7 @@ export class TokenRules {
     const known = this.seen.get(token);
     if (known !== undefined) return now < known.until ? known : 'expired';
     const claims = checkToken(token, keys, now, this.tolerance);
+    if (claims === 'key' && this.source.isFailing === true) return 'unavailable';
     if (isFault(claims)) return claims;
     const fault = this.claimFault(claims);
     if (fault !== null) return fault;
