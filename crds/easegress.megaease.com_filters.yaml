@@ -888,6 +888,10 @@ spec:
                 clientSecret:
                   description: Client secret. Sessions are encrypted with a key derived from it.
                   x-kubernetes-preserve-unknown-fields: true
+                clientAuthMethod:
+                  type: string
+                  description: How the client secret is sent. By default, the other method is tried if the server refuses the client.
+                  maxLength: 1024
                 discovery:
                   type: string
                   maxLength: 2048
@@ -917,6 +921,9 @@ spec:
                     description: Scope.
                   description: 'Scopes to ask for. Default: `openid profile email`, or `user` without `discovery`.'
                   x-kubernetes-list-type: atomic
+                skipUserInfo:
+                  type: boolean
+                  description: Passes on only the claims of the ID token, without asking the UserInfo endpoint.
                 sessionDuration:
                   type: string
                   maxLength: 64

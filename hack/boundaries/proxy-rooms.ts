@@ -104,7 +104,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     packages: ['@platformatic/kafka'],
   },
   'proxy/filters/oidc-adaptor/provider.ts': {
-    rooms: ['proxy/filters/oidc-adaptor', 'proxy/pipeline', 'proxy/primitives'],
+    rooms: ['proxy/filters/oidc-adaptor', 'proxy/jwt', 'proxy/pipeline', 'proxy/primitives'],
     packages: ['openid-client'],
   },
   'proxy/filters/opa-filter/policy.ts': {

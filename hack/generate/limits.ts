@@ -18,7 +18,6 @@ import { maxBlock } from '#proxy/listeners/proxy-header.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { maxEffort, maxPatternLength } from '#proxy/primitives/regexp.ts';
 import { defaultEntryBytes } from '#proxy/cache/policy.ts';
-import { verdictBytes } from '#proxy/filters/forward-auth/verdict-cache.ts';
 import { defaultCacheBytes } from '#proxy/runtime/cache.ts';
 import { mostBytes } from '#proxy/process/memory-room.ts';
 import { defaultMaxBody } from '#proxy/requests/request-run.ts';
@@ -41,6 +40,7 @@ import { maxDepth, maxFiles } from '#operator/sources/manifest-folder.ts';
 import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { accessLogRows } from './access-log-limits.ts';
 import { count, size, time } from './amounts.ts';
+import { loginRows } from './login-limits.ts';
 import { consoleRows } from './console-limits.ts';
 import { mqttSections } from './mqtt-limits.ts';
 import { figureRows } from './figure-limits.ts';
@@ -314,12 +314,7 @@ function processes(): Row[] {
       '`memoryCache.maxEntryBytes`',
       'the response is forwarded but not stored',
     ],
-    [
-      'cached verdicts of ForwardAuth filters per data thread',
-      `${size(verdictBytes.admissions)} of admissions, ${size(verdictBytes.refusals)} of refusals`,
-      'none',
-      'verdicts that were not used recently are removed; the filter event `cached` counts hits',
-    ],
+    ...loginRows,
     [
       'memory for clients per data thread',
       `${size(mostBytes)}, or its share of an eighth of the container's memory limit if that is less`,

@@ -292,10 +292,14 @@ describe('a Pipeline as ExtensionRef', () => {
     expect([(await ask('/login-first')).status, (await ask('/login-first', password)).status]).toEqual([401, 302]);
   });
 
-  it('keeps one OpenID Connect session for all rules', async () => {
+  it('keeps one OpenID Connect session for all rules, also behind rewrites', async () => {
     await using login = await LoginServer.start();
     const sso = pipeline('sso', [{ name: 'oidc', kind: 'OIDCAdaptor', ...specFor(login) }]);
-    const rules = ['/orders', '/cart', '/callback'].map((path) => rule(path, [using('sso')]));
+    const moved = rewrite({ hostname: 'inner.test', ...prefix('/inner') });
+    const rules = [
+      rule('/cart', [using('sso')]),
+      ...['/orders', '/callback'].map((path) => rule(path, [moved, using('sso')])),
+    ];
     world.put('sso.yaml', manifest(sso, route('sso', rules)));
     const visit = (target: string, { headers }: Pick<Answer, 'headers'> = { headers: new Map() }) => {
       const cookies = (headers.get('set-cookie') ?? []).map((cookie) => cookie.split(';')[0]);
@@ -303,11 +307,13 @@ describe('a Pipeline as ExtensionRef', () => {
     };
     const sent = await world.untilAnswer(
       'it redirects',
-      () => visit('/orders'),
+      () => visit('/orders/7?a=b'),
       ({ status }) => status === 302,
     );
     const { pathname, search } = new URL(await login.logIn(sent.headers.get('location')?.join() ?? ''));
     const session = await visit(pathname + search, sent);
+    expect(session.headers.get('location')).toEqual(['https://shop.test/orders/7?a=b']);
+    expect((await visit('/orders/7', session)).body).toBe('/inner/7');
     expect([(await visit('/cart', session)).body, (await visit('/cart')).status]).toEqual(['/cart', 302]);
   });
 

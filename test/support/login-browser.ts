@@ -3,6 +3,7 @@
 import { expect } from 'vitest';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { oidcAdaptor } from '#proxy/filters/oidc-adaptor/filter.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { FilterBench, type FilterRun } from './filter-run.ts';
@@ -25,6 +26,8 @@ export class LoginBrowser {
   readonly kit = new TestKit(oidcAdaptor);
   readonly warnings: string[] = [];
   readonly cookies = new Map<string, string>();
+  /** Changes each request before the filter gets it. */
+  before: ((ctx: Context) => void) | undefined;
   private readonly login: LoginServer;
   private bench: FilterBench | null = null;
 
@@ -54,8 +57,8 @@ export class LoginBrowser {
     const headers = HeaderList.of(...Object.entries(fields));
     const cookie = [...this.cookies].map(([name, value]) => `${name}=${value}`).join('; ');
     if (cookie !== '') headers.append('Cookie', cookie);
-    const run = this.bench?.send(url.replace(site, ''), { headers, ...request }) as FilterRun;
-    await expect.poll(() => run.end).not.toBeNull();
+    const run = this.bench?.send(url.replace(site, ''), { headers, ...request }, this.before) as FilterRun;
+    await expect.poll(() => run.end, { interval: 5 }).not.toBeNull();
     if (run.response !== null) this.store(run.response.headers);
     return run;
   }

@@ -106,7 +106,6 @@ describe('a person without a session', () => {
   it.each([
     ['//evil.test/', `${site}//evil.test/`],
     ['/\\evil.test', `${site}/\\evil.test`],
-    [`/long?${'x'.repeat(2000)}`, `${site}/long`],
   ])('stays on the site after the login for %.20s', async (asked, expected) => {
     expect(locationOf(await (await open()).logIn(asked))).toBe(expected);
   });
@@ -157,6 +156,23 @@ describe('a session', () => {
     }
   });
 
+  it('from an earlier version stays valid, also when newer fields are added', async () => {
+    const spec = {
+      clientId: 'shop',
+      clientSecret: 'secret',
+      discovery: 'http://127.0.0.1:1/',
+      redirectURI: '/callback',
+    };
+    for (const more of [{}, { clientAuthMethod: 'client_secret_basic', skipUserInfo: true }]) {
+      const browser = await open({ ...spec, ...more }, new Outbound(clusterConnectPolicy()));
+      browser.cookies.set(
+        'oidc-c20b9174',
+        '1.y7heCbkzlkdEGj8ZdcGC5ZxPufCxk0SDAVNDen3GxjoX9WMoebL8qeP1Y5m0OJixBgi_YE19aspFtmrhEFouN9v7zk-c89G2v4xcZ_HBRO17axwSKBPqvyJRMy5Sj6BAUZP2IAyLw8tU',
+      );
+      expect((await browser.get('/')).ctx.request?.headers.get('x-access-token')).toBe('access');
+    }
+  });
+
   it('that was changed means a new login', async () => {
     const browser = await open();
     await browser.logIn();
@@ -197,6 +213,7 @@ describe('an answer of the provider', () => {
     ['without a state', (answer: string) => answer.replace(/state=[^&]*/, 'state='), 403],
     ['with another code', (answer: string) => answer.replace(/code=[^&]*/, 'code=x'), 401],
     ['of another provider', (answer: string) => answer.replace(/iss=[^&]*/, 'iss=https://evil.test'), 401],
+    ['that fails', (answer: string) => answer.replace(/code=[^&]*/, 'error=temporarily_unavailable'), 503],
     ['that refuses', (answer: string) => answer.replace(/code=[^&]*/, 'error=access_denied'), 403],
   ])('%s is no login', async (_, change, status) => {
     const browser = await open();

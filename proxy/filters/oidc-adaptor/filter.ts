@@ -1,6 +1,8 @@
 // OIDCAdaptor: lets people with a session pass, and sends others to the login page of a provider.
 //
 //   GET /orders ──▶ 302 login page ──▶ GET /callback?code ──▶ tokens from the provider ──▶ 302 /orders, with a session
+//
+// URLs are those of the browser, whatever rewrites come before this filter.
 
 import { randomBytes } from 'node:crypto';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -9,15 +11,26 @@ import { defineFilter, type PipelineRequest, type RequestContext } from '#proxy/
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { LoginRefused, openProvider } from './provider.ts';
-import { Refreshes } from './refreshes.ts';
+import { isOutage, LoginRefused } from './provider-requests.ts';
+import { openProvider } from './provider.ts';
+import { type Kept, Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
-import { type Login, newState, type Session, SessionCookies, setCookies } from './session-cookies.ts';
+import { type Login, newState, SessionCookies, setCookies } from './session-cookies.ts';
+import type { Session } from './session.ts';
+import { userInfoOf } from './user-claims.ts';
 
-/** Characters of what the login cookie can hold. */
-const longestTarget = 1024;
 /** The `state` of a first attempt. A second one has a suffix, so that a browser without cookies does not loop. */
 const firstAttempt = /^[\w-]{43}$/;
+/** A change of any other field ends all sessions. The secret is a part of the cookie key by its value. */
+const fieldsOutsideKey: ReadonlySet<string> = new Set([
+  'clientAuthMethod',
+  'clientSecret',
+  'cookieName',
+  'logoutPath',
+  'postLogoutRedirectURI',
+  'sessionDuration',
+  'skipUserInfo',
+]);
 
 export const oidcAdaptor = defineFilter({
   schema: oidcAdaptorSchema,
@@ -25,31 +38,26 @@ export const oidcAdaptor = defineFilter({
     const redirect = new URL(spec.redirectURI, 'http://relative');
     const fixedOrigin = spec.redirectURI.startsWith('/') ? null : redirect.origin;
     // Clients choose the host, but the provider only accepts registered URLs.
-    const originOf = ({ request }: RequestContext): string =>
-      fixedOrigin ?? `${request?.scheme ?? ''}://${request?.authority ?? ''}`;
+    const originOf = ({ request, sentAuthority }: RequestContext): string =>
+      fixedOrigin ?? `${request?.scheme ?? ''}://${sentAuthority}`;
     const redirectOf = (ctx: RequestContext): string =>
       fixedOrigin === null ? (URL.parse(spec.redirectURI, originOf(ctx))?.href ?? '') : spec.redirectURI;
     const secret = scope.value(spec.clientSecret);
-    const {
-      cookieName: name,
-      sessionDuration: _,
-      clientSecret: __,
-      logoutPath,
-      postLogoutRedirectURI,
-      ...trusted
-    } = spec;
+    const { cookieName: name, logoutPath, postLogoutRedirectURI } = spec;
+    const trusted = Object.fromEntries(Object.entries(spec).filter(([field]) => !fieldsOutsideKey.has(field)));
     const owner = canonicalJson(['OIDCAdaptor', scope.id, trusted]);
     const cookies = new SessionCookies({ name, secret, owner, loginPath: redirect.pathname });
     const afterLogout = postLogoutRedirectURI === undefined ? null : new URL(postLogoutRedirectURI).href;
     const trouble = scope.trouble(spec.discovery ?? spec.tokenEndpoint ?? '');
     // Files, and Secrets made from them, usually end with a line break.
     const provider = await openProvider(spec, secret.replace(/\r?\n$/, ''), scope);
+    const sizeTrouble = scope.trouble(name, 'a session is too long for cookies; request fewer scopes or claims');
     const logins = scope.shared('logins', 1);
     const refreshes = new Refreshes(async (former) => {
       try {
-        const session = await provider.refresh(former);
-        scope.count('refreshed');
-        return { session, cookies: cookies.keep(session) };
+        const kept = keep(await provider.refresh(former));
+        scope.count(kept === null ? 'refresh_failed' : 'refreshed');
+        return kept ?? 'refused';
       } catch (error) {
         scope.count('refresh_failed');
         if (error instanceof LoginRefused) return 'refused';
@@ -65,11 +73,26 @@ export const oidcAdaptor = defineFilter({
       'there is no session, and only page navigations are redirected to the login page',
     );
     const unavailable = rejection(scope, 503, 'the identity provider is unavailable or sent an invalid response');
+    const tooLong = rejection(scope, 502, 'the tokens are too long for cookies; request fewer scopes or claims');
     const unknown = rejection(
       scope,
       403,
       'the login cookie is missing or older than 10 minutes; logins must start on the scheme and host of `redirectURI`',
     );
+
+    /** A session that is too long loses the claims of UserInfo, and then its refresh token. */
+    function keep(whole: Session): Kept | null {
+      const plain = whole.idToken === '' ? whole : { ...whole, userInfo: userInfoOf(whole.idToken) };
+      const { refresh: _, ...short } = plain;
+      for (const session of [whole, plain, short]) {
+        const values = cookies.keep(session);
+        if (values !== null) return { session, cookies: values };
+        if (session !== whole) continue;
+        scope.count('too_long');
+        sizeTrouble(`its tokens and claims have ${JSON.stringify(whole).length} characters`);
+      }
+      return null;
+    }
 
     function refuse(ctx: RequestContext, error: typeof nothing): string {
       const headers = HeaderList.of(['Cache-Control', 'no-store']);
@@ -95,24 +118,25 @@ export const oidcAdaptor = defineFilter({
         redirectOf(ctx),
       );
       if (page === null) return refuse(ctx, unavailable);
-      return send(ctx, page, [cookies.begin({ state, nonce, verifier, target: isRetry ? '/' : targetOf(request) })]);
+      return send(ctx, page, cookies.begin({ state, nonce, verifier, target: isRetry ? '/' : targetOf(ctx, request) }));
     }
 
-    async function comeBack(ctx: RequestContext, query: string, login: Login): Promise<string> {
-      let kept: string[];
+    async function comeBack(ctx: RequestContext, query: string, login: Login, ended: string[]): Promise<string> {
+      let kept: Kept | null;
       try {
-        kept = cookies.keep(await provider.session(query, login, redirectOf(ctx)));
+        kept = keep(await provider.session(query, login, redirectOf(ctx)));
       } catch (error) {
-        if (error instanceof LoginRefused) return refuse(ctx, rejection(scope, 401, error.message));
-        trouble(error);
-        return refuse(ctx, unavailable);
+        // Anyone can bring an invalid code. Other error codes of the provider point to the settings of the client.
+        if (!(error instanceof LoginRefused) || !['', 'invalid_grant'].includes(error.code)) trouble(error);
+        return refuse(ctx, error instanceof LoginRefused ? rejection(scope, 401, error.message) : unavailable);
       }
+      if (kept === null) return refuse(ctx, tooLong);
       // With the host, so that a path that begins with two slashes leads nowhere else.
-      return send(ctx, originOf(ctx) + login.target, [...kept, cookies.end(login)]);
+      return send(ctx, originOf(ctx) + login.target, [...kept.cookies, ...ended]);
     }
 
     function logOut(ctx: RequestContext, session: Session | null): string {
-      const page = provider.logoutPage(session?.idToken ?? '') ?? afterLogout;
+      const page = provider.logoutPage(session?.idToken ?? '', redirectOf(ctx)) ?? afterLogout;
       if (page !== null) return send(ctx, page, cookies.clear());
       // A redirect to the site would log the user in again.
       const headers = HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']);
@@ -139,7 +163,7 @@ export const oidcAdaptor = defineFilter({
       if (idToken === '') headers.delete('x-id-token');
       else headers.set('X-ID-Token', idToken);
       headers.set('X-User-Info', userInfo);
-      headers.set('X-Origin-Request-URL', originOf(ctx) + request.target);
+      headers.set('X-Origin-Request-URL', originOf(ctx) + ctx.sentTarget);
       return '';
     }
 
@@ -148,10 +172,10 @@ export const oidcAdaptor = defineFilter({
         const { request } = ctx;
         if (request === null) return refuse(ctx, nothing);
         const session = cookies.session(request.headers);
-        const path = rawPathOf(request.target);
-        if (path === logoutPath) return logOut(ctx, session);
-        const answer = path === redirect.pathname ? answerIn(request.target) : null;
-        if (answer === null) {
+        if (targetAt(logoutPath, ctx, request) !== null) return logOut(ctx, session);
+        const callback = targetAt(redirect.pathname, ctx, request);
+        const answer = callback === null ? null : answerIn(callback);
+        if (callback === null || answer === null) {
           if (session === null) return logIn(ctx, request);
           const isDue = session.refresh !== undefined && Date.now() >= session.refresh.at;
           return isDue ? refresh(ctx, request, session) : pass(ctx, request, session);
@@ -168,8 +192,9 @@ export const oidcAdaptor = defineFilter({
           ctx.addTag('the login cookie is missing or expired; starting a new login');
           return logIn(ctx, request, true);
         }
-        if (error === null) return comeBack(ctx, rawQueryOf(request.target), login);
-        return refuse(ctx, rejection(scope, 403, `the provider refused the login: ${error.slice(0, 100)}`));
+        if (error === null) return comeBack(ctx, rawQueryOf(callback), login, cookies.end(request.headers, login));
+        const [status, verb] = isOutage(error) ? [503, 'failed'] : [403, 'refused'];
+        return refuse(ctx, rejection(scope, status, `the provider ${verb} the login: ${error.slice(0, 100)}`));
       },
     };
   },
@@ -185,11 +210,18 @@ function isNavigation({ headers }: PipelineRequest): boolean {
 }
 
 /** Where a person goes after the login: browsers come back with GET and without a body. */
-function targetOf({ method, target }: PipelineRequest): string {
-  if ((method !== 'GET' && method !== 'HEAD') || !target.startsWith('/')) return '/';
-  if (target.length <= longestTarget) return target;
-  const path = rawPathOf(target);
-  return path.length <= longestTarget ? path : '/';
+function targetOf({ sentTarget }: RequestContext, { method }: PipelineRequest): string {
+  return (method === 'GET' || method === 'HEAD') && sentTarget.startsWith('/') ? sentTarget : '/';
+}
+
+/** The target of the request if it has this path, as it was sent or as it was rewritten. */
+function targetAt(
+  path: string | undefined,
+  { sentTarget }: RequestContext,
+  { target }: PipelineRequest,
+): string | null {
+  if (rawPathOf(sentTarget) === path) return sentTarget;
+  return target !== sentTarget && rawPathOf(target) === path ? target : null;
 }
 
 /** The authorization response in the query; null if there is none. */

@@ -1,27 +1,28 @@
 // Talks to the identity provider with `openid-client`, which is loaded on first use.
 
 import type * as Client from 'openid-client';
+import { withoutEmptyMembers } from '#proxy/jwt/keys.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
+import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
+import { LoginRefused, ProviderRequests, timeoutMs, unwrapped } from './provider-requests.ts';
 import type { OidcSpec } from './schema.ts';
-import type { Login, Session } from './session-cookies.ts';
+import { type Login, newState } from './session-cookies.ts';
+import type { Session } from './session.ts';
+import { addedClaimsOf, idClaimsOf, userInfoOf } from './user-claims.ts';
 
 /** How often the discovery document is fetched. */
 const discoveryMs = 600_000;
-const patienceMs = 5000;
 /** How long after a login tokens are refreshed, without `sessionDuration`. */
 const refreshableMs = 7 * 86_400_000;
 /** So that a token does not expire on its way to the server. */
 const refreshAheadMs = 30_000;
-/** Concurrent token requests. */
-const mostExchanges = 64;
+/** Concurrent requests for tokens, and likewise for UserInfo. */
+const maxRequests = 64;
 /** Lifetime of a session whose tokens have no expiry. */
 const defaultSeconds = 3600;
-/** Characters. */
-const longestReason = 200;
-
-/** The provider works, but this login or refresh is invalid. */
-export class LoginRefused extends Error {}
+/** In the issuer or the logout URL. */
+const cognito = /cognito-idp\.|\.amazoncognito\.com\//;
 
 export interface Provider {
   /** Null until discovery has succeeded. */
@@ -34,7 +35,7 @@ export interface Provider {
   /** Rejects like `session`. */
   refresh(session: Session): Promise<Session>;
   /** Null if the provider has none. */
-  logoutPage(idToken: string): string | null;
+  logoutPage(idToken: string, redirectURI: string): string | null;
 }
 
 type Metadata = Client.ServerMetadata;
@@ -43,21 +44,24 @@ type Tokens = Client.TokenEndpointResponse & Client.TokenEndpointResponseHelpers
 export async function openProvider(spec: OidcSpec, secret: string, scope: FilterScope): Promise<Provider> {
   const metadata = metadataSource(spec, scope);
   const client = await import('openid-client');
-  const fetching = fetchThrough(scope, spec.redirectURI);
+  const requests = new ProviderRequests(spec, secret, scope);
   const scopes = spec.scopes ?? (spec.discovery === undefined ? ['user'] : ['openid', 'profile', 'email']);
   const isOpenId = scopes.includes('openid');
   let latest: { readonly metadata: Metadata; readonly configuration: Client.Configuration } | null = null;
-  const limited = limiter();
+  const [limited, limitedUserInfo] = [limiter(), limiter()];
+  const userInfoTrouble = scope.trouble(
+    spec.discovery ?? spec.userinfoEndpoint ?? '',
+    'the UserInfo request failed; the login continues without its claims',
+  );
 
   function configured(): Client.Configuration | null {
     const { value } = metadata;
     if (value === null) return null;
     if (latest?.metadata === value) return latest.configuration;
-    const methods = value.token_endpoint_auth_methods_supported ?? ['client_secret_post'];
-    const authentication = methods.includes('client_secret_post') ? client.ClientSecretPost : client.ClientSecretBasic;
-    const configuration = new client.Configuration(value, spec.clientId, secret, authentication(secret));
-    configuration[client.customFetch] = fetching;
-    configuration.timeout = patienceMs / 1000;
+    // ProviderRequests adds the secret.
+    const configuration = new client.Configuration(value, spec.clientId, secret, client.None());
+    configuration[client.customFetch] = (url, request) => requests.fetch(value, url, request);
+    configuration.timeout = timeoutMs / 1000;
     // Whether a provider without TLS is good enough was decided with its URL.
     const stated = spec.discovery ?? value.token_endpoint ?? '';
     if (stated.startsWith('http:')) client.allowInsecureRequests(configuration);
@@ -88,8 +92,8 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     });
     const { id_token: idToken = '' } = tokens;
     const accessToken = accessTokenOf(tokens);
-    const userInfo = idToken === '' ? await askWho(accessToken) : (idToken.split('.')[1] ?? '');
-    return { accessToken, idToken, userInfo: toBase64(userInfo), ...lifetimeOf(tokens, spec) };
+    const userInfo = idToken === '' ? await askWho(accessToken) : userInfoOf(idToken);
+    return { accessToken, idToken, userInfo, ...lifetimeOf(tokens, spec) };
   }
 
   async function refresh(former: Session): Promise<Session> {
@@ -103,18 +107,36 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     const { id_token: idToken } = tokens;
     if (idToken === undefined || former.idToken === '') return session;
     // OpenID Connect Core 12.2.
-    const { sub } = JSON.parse(Buffer.from(former.userInfo, 'base64').toString()) as { readonly sub: string };
-    if (tokens.claims()?.sub !== sub) throw new LoginRefused('the refreshed ID token belongs to another user');
-    return { ...session, idToken, userInfo: toBase64(idToken.split('.')[1] ?? '') };
+    if (tokens.claims()?.sub !== idClaimsOf(former.idToken)['sub'])
+      throw new LoginRefused('the refreshed ID token belongs to another user');
+    return { ...session, idToken };
   }
 
-  /** As base64url, like the claims of an ID token. */
+  /** For providers without ID tokens. Nothing else says who the user is, so a failure fails the login. */
   async function askWho(accessToken: string): Promise<string> {
     const url = metadata.value?.userinfo_endpoint;
-    if (url === undefined) return Buffer.from('{}').toString('base64url');
-    const headers = { Authorization: `Bearer ${accessToken}`, 'User-Agent': 'easegress' };
-    const text = await scope.outbound.fetch({ url, headers, signal: AbortSignal.timeout(patienceMs) });
-    return Buffer.from(JSON.stringify(JSON.parse(text))).toString('base64url');
+    if (url === undefined) return btoa('{}');
+    const headers = { Authorization: `Bearer ${accessToken}` };
+    const { body } = await requests.userInfo({ url, headers, signal: AbortSignal.timeout(timeoutMs) });
+    return Buffer.from(JSON.stringify(JSON.parse(body.trimStart()))).toString('base64');
+  }
+
+  /** Adds the claims of UserInfo (OpenID Connect Core 5.3). During an outage, those of `former` stay. */
+  async function withClaims(session: Session, former?: Session): Promise<Session> {
+    const { accessToken, idToken } = session;
+    if (idToken === '') return session;
+    let claims: Mapping = {};
+    try {
+      if (spec.skipUserInfo !== true && metadata.value?.userinfo_endpoint !== undefined) {
+        const subject = String(idClaimsOf(idToken)['sub']);
+        claims = await limitedUserInfo(() => client.fetchUserInfo(required(), accessToken, subject));
+      }
+    } catch (error) {
+      scope.count('userinfo_failed');
+      userInfoTrouble(error);
+      if (former !== undefined && !(error instanceof LoginRefused)) claims = addedClaimsOf(former);
+    }
+    return { ...session, userInfo: userInfoOf(idToken, claims) };
   }
 
   return {
@@ -134,30 +156,35 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       });
       return page.href;
     },
-    logoutPage(idToken) {
-      if (metadata.value?.end_session_endpoint === undefined) return null;
+    logoutPage(idToken, redirectURI) {
+      const { issuer, end_session_endpoint: endpoint } = metadata.value ?? {};
+      if (endpoint === undefined) return null;
       const { postLogoutRedirectURI: next } = spec;
-      return client.buildEndSessionUrl(required(), {
-        ...(idToken === '' ? {} : { id_token_hint: idToken }),
-        ...(next === undefined ? {} : { post_logout_redirect_uri: next }),
-      }).href;
+      if (!cognito.test(`${issuer} ${endpoint}`) && !('cognito:username' in idClaimsOf(idToken))) {
+        return client.buildEndSessionUrl(required(), {
+          ...(idToken === '' ? {} : { id_token_hint: idToken }),
+          ...(next === undefined ? {} : { post_logout_redirect_uri: next }),
+        }).href;
+      }
+      // Cognito has its own parameters, and needs a next page. Its login page will do: the unknown state restarts the login.
+      const again = { response_type: 'code', redirect_uri: redirectURI, scope: scopes.join(' '), state: newState(0) };
+      return client.buildEndSessionUrl(required(), next === undefined ? again : { logout_uri: next }).href;
     },
-    session: (query, login, redirectURI) => limited(() => exchange(query, login, redirectURI)),
-    refresh: (session) => limited(() => refresh(session)),
+    session: async (query, login, redirectURI) => withClaims(await limited(() => exchange(query, login, redirectURI))),
+    refresh: async (session) => withClaims(await limited(() => refresh(session)), session),
   };
 }
 
-/** Bounds the concurrent token requests, and translates their errors. */
-function limiter(): (request: () => Promise<Session>) => Promise<Session> {
+/** Bounds concurrent requests, and translates their errors. */
+function limiter(): <T>(request: () => Promise<T>) => Promise<T> {
   let pending = 0;
   return async (request) => {
-    if (pending >= mostExchanges)
-      throw new Error(`${mostExchanges} token requests are already waiting for the provider`);
+    if (pending >= maxRequests) throw new Error(`${maxRequests} requests are already waiting for the provider`);
     pending++;
     try {
       return await request();
     } catch (error) {
-      throw explained(error);
+      throw unwrapped(error);
     } finally {
       pending--;
     }
@@ -197,50 +224,7 @@ function readMetadata(text: string): Metadata {
       'the document is for all tenants of Entra ID; in `discovery`, write the ID of your tenant instead of `common` or `organizations`',
     );
   }
-  return metadata as Metadata;
-}
-
-/** Applies the connect policy to the requests of the library. */
-function fetchThrough({ outbound }: FilterScope, redirectURI: string): Client.CustomFetch {
-  return async (url, { body, headers, signal }) => {
-    // It must exactly match what the login page received, but the library derives it from the callback URL.
-    if (body instanceof URLSearchParams && body.has('redirect_uri') && !redirectURI.startsWith('/'))
-      body.set('redirect_uri', redirectURI);
-    const text = body instanceof URLSearchParams ? body.toString() : undefined;
-    const answer = await outbound.ask({
-      url,
-      headers,
-      signal: signal ?? AbortSignal.timeout(patienceMs),
-      ...(text === undefined ? {} : { body: text }),
-    });
-    return new Response(answer.body === '' ? null : answer.body, {
-      status: answer.status,
-      headers: { 'Content-Type': answer.type },
-    });
-  };
-}
-
-/** Codes of the library for answers that are wrong, not missing. */
-const wrongAnswers: ReadonlySet<unknown> = new Set([
-  'OAUTH_INVALID_RESPONSE',
-  'OAUTH_JWT_CLAIM_COMPARISON_FAILED',
-  'OAUTH_JWT_TIMESTAMP_CHECK_FAILED',
-  'OAUTH_KEY_SELECTION_FAILED',
-]);
-
-function explained(thrown: unknown): Error {
-  if (thrown instanceof LoginRefused) return thrown;
-  const { code, error, error_description: text } = thrown as Readonly<Record<string, unknown>>;
-  if (typeof error === 'string') {
-    const reason = `the provider responds with ${error}${typeof text === 'string' ? `: ${text}` : ''}`;
-    // The code or refresh token was used before, revoked, or has expired.
-    const Kind = error === 'invalid_grant' ? LoginRefused : Error;
-    return new Kind(reason.slice(0, longestReason), { cause: thrown });
-  }
-  let inner = thrown;
-  while (inner instanceof Error && inner.cause instanceof Error) inner = inner.cause;
-  const reason = inner instanceof Error ? inner.message : 'unknown error';
-  return wrongAnswers.has(code) ? new LoginRefused(reason, { cause: thrown }) : new Error(reason, { cause: thrown });
+  return withoutEmptyMembers(mappingOf(metadata)) as Metadata;
 }
 
 function accessTokenOf({ access_token: token }: Tokens): string {
@@ -260,8 +244,4 @@ function lifetimeOf(tokens: Tokens, spec: OidcSpec, former?: Session['refresh'])
   const token = tokens.refresh_token ?? former?.token;
   const at = expiry - Math.min(refreshAheadMs, (expiry - now) / 4);
   return token === undefined || at >= last ? { until } : { until, refresh: { token, at, until: last } };
-}
-
-function toBase64(base64url: string): string {
-  return Buffer.from(base64url, 'base64url').toString('base64');
 }

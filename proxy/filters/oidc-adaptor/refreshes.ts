@@ -2,12 +2,15 @@
 // provider that rotates refresh tokens ends the session if one is used twice.
 
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
-import type { Session } from './session-cookies.ts';
+import type { Session } from './session.ts';
 
-export type RefreshOutcome =
-  | { readonly session: Session; readonly cookies: readonly string[] }
-  | 'refused'
-  | 'unavailable';
+/** A session and its values of `Set-Cookie`. */
+export interface Kept {
+  readonly session: Session;
+  readonly cookies: readonly string[];
+}
+
+export type RefreshOutcome = Kept | 'refused' | 'unavailable';
 
 interface Entry {
   readonly outcome: Promise<RefreshOutcome>;

@@ -3,9 +3,10 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { durationField } from '#proxy/primitives/duration.ts';
-import { list, map, requiredText, text } from '#proxy/primitives/fields.ts';
+import { flag, list, map, requiredText, text } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
 import { headerToken } from '../header-schema.ts';
+import { clientAuthMethod } from '../oauth-client-schema.ts';
 import { isServerUrl, serverUrl } from '../url-text.ts';
 
 const spec = z.strictObject({
@@ -18,6 +19,7 @@ const spec = z.strictObject({
       secret: true,
     }),
   ),
+  clientAuthMethod: clientAuthMethod.optional(),
   discovery: serverUrl(
     'URL of the discovery document of an OpenID Connect provider, which ends with `/.well-known/openid-configuration`.',
   ).optional(),
@@ -34,6 +36,7 @@ const spec = z.strictObject({
     .min(1)
     .meta({ description: 'Scopes to ask for. Default: `openid profile email`, or `user` without `discovery`.' })
     .optional(),
+  skipUserInfo: flag('Passes on only the claims of the ID token, without asking the UserInfo endpoint.').optional(),
   sessionDuration: durationField(
     'How long a login lasts. With 0s, as long as its tokens are valid or can be refreshed, up to 7 days of refreshes.',
   ).default('0s'),
@@ -62,7 +65,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
-  events: ['refreshed', 'refresh_failed'],
+  events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long'],
   check: (stated) => {
     if (stated.discovery !== undefined) return [];
     return (['authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint'] as const)

@@ -24,14 +24,14 @@ export class CookieSeal {
   }
 
   /** The result is made of characters that cookies may have. */
-  seal(purpose: string, text: string): string {
+  seal(purpose: string, content: string | Buffer): string {
     const iv = randomBytes(ivLength);
     const cipher = createCipheriv('aes-256-gcm', this.key, iv).setAAD(Buffer.from(purpose));
-    return Buffer.concat([iv, cipher.update(text), cipher.final(), cipher.getAuthTag()]).toString('base64url');
+    return Buffer.concat([iv, cipher.update(content), cipher.final(), cipher.getAuthTag()]).toString('base64url');
   }
 
   /** Null when it was made elsewhere, for something else, or changed. */
-  open(purpose: string, sealed: string): string | null {
+  open(purpose: string, sealed: string): Buffer | null {
     const bytes = Buffer.from(sealed, 'base64url');
     if (bytes.length < ivLength + tagLength) return null;
     const end = bytes.length - tagLength;
@@ -40,7 +40,7 @@ export class CookieSeal {
     });
     decipher.setAAD(Buffer.from(purpose)).setAuthTag(bytes.subarray(end));
     try {
-      return Buffer.concat([decipher.update(bytes.subarray(ivLength, end)), decipher.final()]).toString();
+      return Buffer.concat([decipher.update(bytes.subarray(ivLength, end)), decipher.final()]);
     } catch {
       return null;
     }

@@ -1,23 +1,15 @@
 // Sessions are stored encrypted in the browser. A cookie holds 4 KB and tokens are often longer, so a session may span
 // several. During login, a separate ten-minute cookie holds the values that the provider's response must match.
+// A long URL to return to has cookies of its own, which all logins of a browser share to keep its requests small.
 
 import { randomBytes } from 'node:crypto';
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
 import { cookieOf } from '#proxy/exchange/cookies.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import { CookieSeal } from './sealed-cookies.ts';
-
-export interface Session {
-  readonly accessToken: string;
-  /** `` from providers that only know OAuth 2. */
-  readonly idToken: string;
-  /** JSON in base64. */
-  readonly userInfo: string;
-  /** When it ends without a refresh, in milliseconds since 1970. */
-  readonly until: number;
-  /** The tokens are refreshed by the first request between `at` and `until`. */
-  readonly refresh?: { readonly token: string; readonly at: number; readonly until: number };
-}
+import { packSession, type Session, unpackSession } from './session.ts';
 
 export interface Login {
   readonly state: string;
@@ -40,6 +32,12 @@ const loginMs = 600_000;
 /** Browsers take 4,096 bytes with name and attributes. */
 const longestCookie = 3800;
 const mostCookies = 4;
+/** Characters in the cookies of a session, or of a long URL. */
+export const maxSealedLength = mostCookies * longestCookie;
+/** Characters of the tokens and claims of a session before compression. Servers get them with each request. */
+export const maxSessionLength = 64 * 1024;
+/** Bytes of a URL in the login cookie itself. */
+const maxInlineTarget = 2048;
 /** Logins that one browser can have under way. */
 const loginSlots = 8;
 /** Characters of sessions that were read lately. */
@@ -47,6 +45,7 @@ const remembered = 4 * 1024 * 1024;
 
 export class SessionCookies {
   private readonly name: string;
+  private readonly targetName: string;
   private readonly seal: CookieSeal;
   private readonly loginPath: string;
   private readonly known = new RecentTexts<Session>(remembered);
@@ -54,74 +53,77 @@ export class SessionCookies {
   constructor({ name, secret, owner, loginPath }: CookieOptions) {
     this.seal = new CookieSeal(secret, owner);
     this.name = `${name}-${this.seal.mark}`;
+    this.targetName = `${this.name}-target`;
     this.loginPath = loginPath;
   }
 
   /** Null unless it is valid or can be refreshed. */
   session(headers: HeaderList): Session | null {
-    const text = this.sealedSession(headers);
+    const text = joined(headers, this.name);
     if (text === '') return null;
     let session = this.known.get(text) ?? null;
     if (session === null) {
-      const opened = this.seal.open('session', text);
-      if (opened === null) return null;
-      session = JSON.parse(opened) as Session;
-      this.known.set(text, session);
+      session = this.openSession(text);
+      if (session === null) return null;
+      this.known.set(text, session, JSON.stringify(session).length);
     }
     return Date.now() < endOf(session) ? session : null;
   }
 
-  /** `3.AAAA` in the first cookie: there are two more. */
-  private sealedSession(headers: HeaderList): string {
-    const [, count = '', start = ''] = /^([1-9])\.(.+)$/.exec(cookieOf(headers, this.name)) ?? [];
-    let text = start;
-    for (let i = 1; i < Number(count); i++) text += cookieOf(headers, `${this.name}-${i}`);
-    return text;
+  private openSession(text: string): Session | null {
+    const plain = this.seal.open('session', text);
+    if (plain !== null) return JSON.parse(plain.toString()) as Session;
+    const packed = this.seal.open('packed session', text);
+    return packed === null ? null : unpackSession(packed);
   }
 
-  /** Values of `Set-Cookie`. Throws when the tokens are too long for cookies. */
-  keep(session: Session): string[] {
-    const sealed = this.seal.seal('session', JSON.stringify(session));
-    const count = Math.ceil(sealed.length / longestCookie);
-    const { refresh, ...withoutRefresh } = session;
-    if (count > mostCookies && refresh !== undefined) return this.keep(withoutRefresh);
-    if (count > mostCookies)
-      throw new Error(
-        `the tokens are too long for cookies: ${sealed.length} characters; request fewer scopes or claims`,
-      );
-    const seconds = Math.floor((endOf(session) - Date.now()) / 1000);
-    return Array.from({ length: count }, (_, i) => {
-      const part = sealed.slice(i * longestCookie, (i + 1) * longestCookie);
-      const cookie = i === 0 ? `${this.name}=${count}.${part}` : `${this.name}-${i}=${part}`;
-      return `${cookie}; Path=/; Max-Age=${seconds}`;
-    });
+  /** Values of `Set-Cookie`; null if the session is too long. Older proxies cannot read a packed one, so it comes last. */
+  keep(session: Session): string[] | null {
+    const json = JSON.stringify(session);
+    if (json.length > maxSessionLength) return null;
+    const attributes = `; Path=/; Max-Age=${Math.floor((endOf(session) - Date.now()) / 1000)}`;
+    return (
+      split(this.name, this.seal.seal('session', json), attributes) ??
+      split(this.name, this.seal.seal('packed session', packSession(session)), attributes)
+    );
   }
 
   /** Values of `Set-Cookie` that delete the session. */
   clear(): string[] {
-    return Array.from({ length: mostCookies }, (_, i) => `${this.name}${i === 0 ? '' : `-${i}`}=; Path=/; Max-Age=0`);
+    return deletions(this.name, '/');
   }
 
-  /** The cookie for a new login. It is sent only to the callback path. */
-  begin(login: Omit<Login, 'until'>): string {
-    const sealed = this.seal.seal('login', JSON.stringify({ ...login, until: Date.now() + loginMs }));
-    return this.loginCookie(login.state, sealed, loginMs / 1000);
+  /** The cookies for a new login. They are sent only to the callback path. */
+  begin(login: Omit<Login, 'until'>): string[] {
+    const { state, target: whole } = login;
+    const target = [whole, rawPathOf(whole)].find((each) => Buffer.byteLength(JSON.stringify(each)) <= maxInlineTarget);
+    const content = JSON.stringify({ ...login, target: target ?? '/', until: Date.now() + loginMs });
+    const attributes = `; Path=${this.loginPath}; Max-Age=${loginMs / 1000}`;
+    const cookie = `${this.loginName(state)}=${this.seal.seal('login', content)}${attributes}`;
+    if (target === whole) return [cookie];
+    const sealed = this.seal.seal(`target ${state}`, deflateRawSync(whole));
+    return [cookie, ...(split(this.targetName, sealed, attributes) ?? [])];
   }
 
   /** The login that `state` belongs to; null when this browser has not begun it, or too long ago. */
   login(headers: HeaderList, state: string): Login | null {
     const opened = this.seal.open('login', cookieOf(headers, this.loginName(state)));
-    const login = opened === null ? null : (JSON.parse(opened) as Login);
-    return login !== null && login.state === state && Date.now() < login.until ? login : null;
+    const login = opened === null ? null : (JSON.parse(opened.toString()) as Login);
+    const target = this.longTarget(headers, state);
+    return login !== null && login.state === state && Date.now() < login.until
+      ? { ...login, target: target ?? login.target }
+      : null;
   }
 
-  /** Deletes the cookie of a finished login, so that the provider's response is accepted only once. */
-  end({ state }: Login): string {
-    return this.loginCookie(state, '', 0);
+  /** Deletes the cookies of a finished login, so that the provider's response is accepted only once. */
+  end(headers: HeaderList, { state }: Login): string[] {
+    const others = this.longTarget(headers, state) === null ? [] : deletions(this.targetName, this.loginPath);
+    return [`${this.loginName(state)}=; Path=${this.loginPath}; Max-Age=0`, ...others];
   }
 
-  private loginCookie(state: string, value: string, seconds: number): string {
-    return `${this.loginName(state)}=${value}; Path=${this.loginPath}; Max-Age=${seconds}`;
+  private longTarget(headers: HeaderList, state: string): string | null {
+    const opened = this.seal.open(`target ${state}`, joined(headers, this.targetName));
+    return opened === null ? null : inflateRawSync(opened).toString();
   }
 
   private loginName(state: string): string {
@@ -146,6 +148,27 @@ export class SessionCookies {
  */
 export function newState(turn: number): string {
   return String.fromCodePoint(0x61 + ((turn >>> 0) % loginSlots)) + randomBytes(32).toString('base64url').slice(1);
+}
+
+/** Spreads a text over cookies; null if it is too long. `3.AAAA` in the first one says that there are two more. */
+function split(name: string, text: string, attributes: string): string[] | null {
+  if (text.length > maxSealedLength) return null;
+  const count = Math.ceil(text.length / longestCookie);
+  return Array.from({ length: count }, (_, i) => {
+    const part = text.slice(i * longestCookie, (i + 1) * longestCookie);
+    return (i === 0 ? `${name}=${count}.${part}` : `${name}-${i}=${part}`) + attributes;
+  });
+}
+
+function joined(headers: HeaderList, name: string): string {
+  const [, count = '', start = ''] = /^([1-9])\.(.+)$/.exec(cookieOf(headers, name)) ?? [];
+  let text = start;
+  for (let i = 1; i < Number(count); i++) text += cookieOf(headers, `${name}-${i}`);
+  return text;
+}
+
+function deletions(name: string, path: string): string[] {
+  return Array.from({ length: mostCookies }, (_, i) => `${name}${i === 0 ? '' : `-${i}`}=; Path=${path}; Max-Age=0`);
 }
 
 function endOf({ until, refresh }: Session): number {

@@ -1,0 +1,31 @@
+// The claims that servers get in `X-User-Info`: those of the ID token, followed by those that only UserInfo has.
+
+import type { Mapping } from '#proxy/primitives/mapping.ts';
+import { jsonObjectIn } from '../oauth-client.ts';
+import type { Session } from './session.ts';
+
+/** JSON in base64. The ID token wins, and its text is kept, because parsing would round large numbers. */
+export function userInfoOf(idToken: string, more: Mapping = {}): string {
+  const payload = payloadOf(idToken);
+  const added = JSON.stringify(without(more, jsonObjectIn(payload.toString())));
+  if (added === '{}') return payload.toString('base64');
+  const start = payload.subarray(0, payload.lastIndexOf('}'));
+  return Buffer.concat([start, Buffer.from(`,${added.slice(1)}`)]).toString('base64');
+}
+
+export function idClaimsOf(idToken: string): Mapping {
+  return jsonObjectIn(payloadOf(idToken).toString());
+}
+
+/** The claims of a session that came from UserInfo. */
+export function addedClaimsOf({ idToken, userInfo }: Session): Mapping {
+  return without(jsonObjectIn(Buffer.from(userInfo, 'base64').toString()), idClaimsOf(idToken));
+}
+
+function payloadOf(token: string): Buffer {
+  return Buffer.from(token.split('.')[1] ?? '', 'base64url');
+}
+
+function without(claims: Mapping, others: Mapping): Mapping {
+  return Object.fromEntries(Object.entries(claims).filter(([name]) => !Object.hasOwn(others, name)));
+}
