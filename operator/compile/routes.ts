@@ -27,6 +27,7 @@ import {
 import type { CompiledUnit } from './result.ts';
 import { lostHosts } from './tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
+import { tenantsFormat, withTenantsFormat } from './tenancy/log-formats.ts';
 import { compileTracing } from './tracing.ts';
 
 /** Key: the HTTPServer's object key. */
@@ -85,7 +86,8 @@ function compileServer(
     const stated =
       openContent(read, server, rule, global.open) ??
       judgedContent(read, server, rule, { open: global.open, units, diagnostics });
-    const content = lost === null ? stated : { ...stated, hosts: [...lost.left(rule)] };
+    const paths = stated.paths.map((path) => withTenantsFormat(read, source.origin, path));
+    const content = { ...stated, paths, hosts: lost === null ? stated.hosts : [...lost.left(rule)] };
     // A rule without hosts would match all of them.
     if (lost !== null && content.hosts.length === 0) continue;
     const name = `rule/${owner}/${rule.index}`;
@@ -108,7 +110,7 @@ function compileServer(
     before: global.state?.before ?? null,
     after: global.state?.after ?? null,
     fallthrough: global.state?.fallthrough ?? { beforePipeline: false, pipeline: false },
-    accessLogFormat: spec.accessLogFormat,
+    accessLogFormat: tenantsFormat(read, source.origin, spec.accessLogFormat),
     ...accessLogOf({ accessLog: spec.accessLog }),
   };
   if (spec.tracing !== undefined) {

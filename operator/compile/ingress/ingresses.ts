@@ -41,6 +41,7 @@ import { meshBackend } from '../mesh/ingress.ts';
 import type { CompiledUnit } from '../result.ts';
 import { seniority } from '../tenancy/areas.ts';
 import { hostRefusal } from '../tenancy/hosts.ts';
+import { withTenantsFormat } from '../tenancy/log-formats.ts';
 
 /** Key: the Ingress's object key. */
 export const ingressCell: CellKind<Output> = {
@@ -138,7 +139,8 @@ function ruleUnits(
     return plain === contents ? unit : withSubstitute(unit, { ...content, paths: plain.map(adapt) });
   };
   const accessLog = object?.spec.settings.accessLog;
-  const logged = (path: PathContent): PathContent => (accessLog === undefined ? path : { ...path, accessLog });
+  const logged = (path: PathContent): PathContent =>
+    accessLog === undefined ? path : withTenantsFormat(read, source.origin, { ...path, accessLog });
   const rule = unitOf(ruleName(share.id, host), logged);
   if (!share.redirect) return [rule];
   const { publicHttps: port } = read.get(ingressOptions, '');
