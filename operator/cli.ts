@@ -6,6 +6,7 @@
 
 import { buffer } from 'node:stream/consumers';
 import { isMainThread, workerData } from 'node:worker_threads';
+import { escapeControlsInLines } from '#proxy/primitives/control-characters.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
 import type { UnitSource } from '#proxy/sources/source.ts';
 import type { Explain } from '#operator/commands/explain/request.ts';
@@ -72,9 +73,9 @@ const terminal: Terminal = {
   out: (text) => {
     // A reader such as `| head` may close the pipe early.
     if (process.stdout.listenerCount('error') === 0) process.stdout.on('error', endOfPipe);
-    process.stdout.write(text);
+    process.stdout.write(escapeControlsInLines(text));
   },
-  err: (text) => void process.stderr.write(text),
+  err: (text) => void process.stderr.write(escapeControlsInLines(text)),
   now: () => Date.now(),
 };
 
@@ -86,7 +87,7 @@ function endOfPipe(error: NodeJS.ErrnoException): void {
 const remoteSettings = ['operator', 'tokenFile', 'caFile', 'ca', 'units'];
 
 /** Prints the final message before the process exits. */
-let lastWord = (text: string): void => void process.stderr.write(`${text}\n`);
+let lastWord = (text: string): void => terminal.err(`${text}\n`);
 
 if (isMainThread) {
   void main(process.argv.slice(2)).then((code) => {

@@ -137,7 +137,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/resources',
       'operator/sources/documents.ts',
       'operator/status/conditions.ts',
-      'operator/status/print.ts',
       'proxy/process',
       ...contract,
     ],

@@ -19,7 +19,7 @@ import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
 import { aboutReferences } from '#operator/status/conditions.ts';
-import { visible } from '#operator/status/print.ts';
+import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';

@@ -1,7 +1,7 @@
 // Findings as lines that `kubectl` prints. The API server cuts what is longer than 256 characters, at the end, where the
 // remedy stands.
 
-import { visible } from '#operator/status/print.ts';
+import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 
 const longestWarning = 256;

@@ -2,7 +2,7 @@
 // secrets.
 
 import type { ObjectKey } from '#operator/resources/object.ts';
-import { visible } from '#operator/status/print.ts';
+import { escapeControlsInLines, visible } from '#proxy/primitives/control-characters.ts';
 import { writeYaml } from '#operator/sources/yaml.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import type { Terminal } from './terminal.ts';
@@ -10,7 +10,7 @@ import type { Terminal } from './terminal.ts';
 export type Form = 'text' | 'json' | 'yaml';
 
 export function printed(form: Form, value: unknown, text: () => string): string {
-  if (form === 'json') return `${JSON.stringify(value, null, 2)}\n`;
+  if (form === 'json') return `${escapeControlsInLines(JSON.stringify(value, null, 2))}\n`;
   if (form === 'yaml') return writeYaml(value);
   return text();
 }

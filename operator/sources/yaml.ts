@@ -2,7 +2,17 @@
 // The only door to the parser. Bounded: nesting 100, aliases may not expand to more than a file may hold, and an
 // alias into itself is refused. Says what is wrong and in which line; what a document means is documents.ts's.
 
-import { CORE_SCHEMA, dump, loadAll, mergeTag, YAMLException } from 'js-yaml';
+import {
+  CORE_SCHEMA,
+  dump,
+  loadAll,
+  mergeTag,
+  YAMLException,
+  DEFAULT_SCALAR_STYLE_RULES,
+  SCALAR_STYLE,
+  type ScalarStyleRule,
+} from 'js-yaml';
+import { escapeControlsInLines } from '#proxy/primitives/control-characters.ts';
 import { pastedInto, toldOf, type Told } from './yaml-reasons.ts';
 
 export const maxFileBytes = 8 * 1024 * 1024;
@@ -69,9 +79,16 @@ function plainLines(text: string): string {
   return lines.includes('\ufeff') ? lines.replace(/^\ufeff/gm, '') : lines;
 }
 
-/** Writes one human-readable document, without line folding or aliases. */
+/** The library leaves direction marks as they are, and only double quotes allow escapes. */
+const quoteControls: ScalarStyleRule = (layout) => {
+  const { value } = layout.node;
+  if (escapeControlsInLines(value) !== value) layout.style = SCALAR_STYLE.DOUBLE_QUOTED;
+};
+const scalarStyleRules = [...Object.values(DEFAULT_SCALAR_STYLE_RULES), quoteControls];
+
+/** Writes one human-readable document, without line folding, aliases or raw control characters. */
 export function writeYaml(value: unknown): string {
-  return dump(value, { lineWidth: -1, noRefs: true });
+  return escapeControlsInLines(dump(value, { lineWidth: -1, noRefs: true, scalarStyleRules }));
 }
 
 /** At every line that begins with `---`: no scalar may hold such a line (YAML 1.2.2, 9.1.2). */

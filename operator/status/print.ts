@@ -1,6 +1,7 @@
 // Statuses as text for the terminal: a line per object that changed, and one per further finding. Writes nothing itself.
 // Text from objects is shown without control characters, so that a manifest cannot steer a terminal.
 
+import { visible } from '#proxy/primitives/control-characters.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
 import type { ObjectStatus } from './status.ts';
 
@@ -91,10 +92,4 @@ function programmedText(status: Condition['status'], reason: string, told: strin
 function titleOf(key: string): string {
   const [kind = '', namespace = '', name = ''] = key.split('/');
   return kind === 'GatewayClass' ? `${kind} ${name}` : `${kind} ${namespace}/${name}`;
-}
-
-/** Returns the text on one line and without terminal control characters. */
-export function visible(text: string): string {
-  // oxlint-disable-next-line no-control-regex -- finding control characters is the purpose
-  return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g, '�');
 }

@@ -2,10 +2,11 @@
 // proxies acknowledge, are skipped. Of a large batch, the first changes are printed and the rest counted; the debug
 // page has them all. Every edit gets a line, even if the object's status is unchanged.
 
+import { visible } from '#proxy/primitives/control-characters.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { Store } from '#operator/store/store.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
-import { printChanges, visible } from './print.ts';
+import { printChanges } from './print.ts';
 import type { ObjectStatus, StatusChange, StatusTable } from './status.ts';
 
 export interface ReporterParts {

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { createLogger } from './logger.ts';
 
 /** What a process says on standard output that has no room for what it logs. */
 function run(script: string): string {
@@ -30,5 +31,29 @@ describe.runIf(process.platform === 'linux')('a process whose log is on a full d
 
   it('goes on when it tells people of their objects', () => {
     expect(run(`for (const line of ['one', 'two']) lineOutlet(2).write(line);`)).toBe('goes on\n');
+  });
+});
+
+describe('text of a client in the log', () => {
+  const controls = '\0\x1b\x7f\x85\x9b\u061c\u200e\u200f\u2028\u2029\u202e\u2066\r\n';
+
+  function logged(format: 'json' | 'text', text: string): string {
+    let line = '';
+    const log = createLogger({ level: 'info', format, destination: { write: (written) => (line += written) } });
+    log.info({ id: text, list: [text], err: new Error(text) }, text);
+    return line;
+  }
+
+  it.each(['json', 'text'] as const)('has no raw control character in a line of %s', (format) => {
+    for (const control of controls) expect(logged(format, `a${control}b`)).toMatch(/^[ -~]+\n$/);
+  });
+
+  it('keeps its value in JSON', () => {
+    expect(JSON.parse(logged('json', controls))).toMatchObject({ id: controls, list: [controls], msg: controls });
+  });
+
+  it('is quoted in text if it has escapes, and otherwise stays as it is', () => {
+    expect(logged('text', 'a\u202eb')).toContain(' id="a\\u202eb" ');
+    expect(logged('text', 'Zoë-می\u200cروم')).toContain(' id=Zoë-می\u200cروم ');
   });
 });

@@ -4,6 +4,7 @@
 import { isUtf8 } from 'node:buffer';
 import { JsonLogsSerializer, ProtobufLogsSerializer } from '@opentelemetry/otlp-transformer';
 import { resourceFromAttributes } from '@opentelemetry/resources';
+import { escapeControls } from '#proxy/primitives/control-characters.ts';
 import type { LogExport, QueuedLine } from './access-log-export.ts';
 
 type LogRecord = Parameters<typeof ProtobufLogsSerializer.serializeRequest>[0][number];
@@ -26,7 +27,7 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   const hrTimeObserved = hrTimeOf(Date.now());
   const records = batch.map(({ json, isSampled }): LogRecord => {
     // writeJson has written it.
-    const line = JSON.parse(json, json.includes('\\u00') ? asUtf8 : undefined) as Line;
+    const line = JSON.parse(json, json.includes('\\u') ? readable : undefined) as Line;
     const { timestamp, trace_id: traceId, span_id: spanId = '', ...attributes } = line;
     const status = attributes['http.response.status_code'];
     return {
@@ -47,11 +48,11 @@ export function encodeLogs(batch: readonly QueuedLine[], target: LogExport): Uin
   return body;
 }
 
-/** Headers have one character for each byte. Those that are UTF-8 get their real characters. */
-function asUtf8(_: string, value: unknown): unknown {
+/** Headers have one character for each byte. Those that are UTF-8 get their real characters. Collectors print values as they are. */
+function readable(_: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
   const bytes = Buffer.from(value, 'latin1');
-  return isUtf8(bytes) && bytes.toString('latin1') === value ? bytes.toString() : value;
+  return escapeControls(isUtf8(bytes) && bytes.toString('latin1') === value ? bytes.toString() : value);
 }
 
 /** OTLP has no times before 1970. */

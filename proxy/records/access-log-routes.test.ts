@@ -3,9 +3,10 @@ import { accessLogLimits, plainVariables } from '#proxy/contract/access-log.ts';
 import { connectionRecord } from '#proxy/data-plane/connection-record.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { pageBytes, SeriesPages, threadCell } from '#proxy/process/series.ts';
-import { formatText, lineOf } from '#test/support/log-lines.ts';
+import { formatJson, formatText, lineOf } from '#test/support/log-lines.ts';
 import { AccessLog, type AccessLogOptions } from './access-log.ts';
 import { LogExporter } from './access-log-export.ts';
+import { encodeLogs } from './access-log-otlp.ts';
 import type { RequestRecord } from './record.ts';
 
 const peer = { address: '192.0.2.1', port: 1, localAddress: '192.0.2.2', localPort: 2 };
@@ -173,6 +174,15 @@ describe('hostile values', () => {
 });
 
 describe('the export', () => {
+  it('has the real characters of UTF-8, but escapes for those that control a terminal', () => {
+    const agent = Buffer.from('Zoë\u009b\u202e\x1b').toString('latin1');
+    const json = formatJson(record({ requestHeaders: HeaderList.of(['User-Agent', agent]), tags: ['\u2028'] }));
+    const collector = { url: 'http://collector', protocol: 'http/json', headers: {}, gzip: false } as const;
+    const sent = Buffer.from(encodeLogs([{ json, isSampled: false }], { collector, resource: {} })).toString();
+    expect(sent).toContain(JSON.stringify('Zoë\\u009b\\u202e\\u001b'));
+    expect(sent).toContain(JSON.stringify('\\u2028'));
+  });
+
   it('holds a bounded number of bytes, keeps room for other owners, and counts every record as sent or dropped', async () => {
     const counts = { sent: 0, dropped: 0 };
     const exporter = new LogExporter({

@@ -105,5 +105,7 @@ export function compileTemplate(template: string, literal: (text: string) => str
 
 /** A format may be written over several lines; the log has one per request. Tabs are the only controls that stay. */
 function oneLine(text: string, escapes: Escapes): string {
-  return text.replace(/[\r\n]+/g, ' ').replace(/(?!\t)[\p{Cc}\p{Zl}\p{Zp}]/gu, (control) => escaped(control, escapes));
+  return text
+    .replace(/[\r\n]+/g, ' ')
+    .replace(/(?!\t)[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, (control) => escaped(control, escapes));
 }

@@ -1,6 +1,6 @@
 // Lays out one screen of `top`: totals, problems, the table, the selected row in detail, and the keys.
 
-import { visible } from '#operator/status/print.ts';
+import { visible } from '#proxy/primitives/control-characters.ts';
 import { viewNames, type TopPage, type TopQuery } from '#operator/top/page.ts';
 import { labelled, labelWidth, problemLines, summaryLines, timeOf, type Line } from './report.ts';
 import { detailLines, tableLines } from './table.ts';
