@@ -15,6 +15,7 @@ import { maxBudgets } from '#proxy/limits/budget-table.ts';
 import { longestHello } from '#proxy/listeners/client-hello.ts';
 import { longestHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
+import { builtLimits } from '#proxy/pipeline/built-memory.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { maxEffort, maxPatternLength } from '#proxy/primitives/regexp.ts';
 import { defaultEntryBytes } from '#proxy/cache/policy.ts';
@@ -326,6 +327,12 @@ function processes(): Row[] {
       `${flags.memoryShare} %`,
       '`--memory-share`',
       `requests of this address get ${refused('Overloaded')}; \`easegress_shed_total{what="address"}\``,
+    ],
+    [
+      'memory for the JSON and YAML that one run of a template or of HeaderToJSON parses',
+      `${builtLimits.perByte} times the bodies as they were sent; at least ${size(builtLimits.least)}; at most ${size(builtLimits.most)}, or three quarters of the memory for clients if that is more`,
+      '`--memory-budget`',
+      "413 for the client's body, otherwise 503; the result `buildErr` or `jsonEncodeDecodeErr`",
     ],
     [
       'responses being compressed with brotli or zstd, per data thread',

@@ -10,18 +10,13 @@ import { Fault, LimitFault } from '#proxy/template/errors.ts';
 /** The same limit as for bodies that are not compressed. It also bounds the time spent on the data thread. */
 const limit = { maxOutputLength: 4 * 1024 * 1024 };
 
-/** A template may use a body many times, for example in a loop. */
-const decoded = new WeakMap<Buffer, Buffer>();
-
 /** Returns the body unchanged if it has no known coding. Throws Fault, or LimitFault if it is too large. */
 export function decodedBody(headers: HeaderList, body: Buffer): Buffer {
   const coding = headers.get('content-encoding')?.toLowerCase() ?? '';
   const decode = contentDecoders.get(coding);
   if (decode === undefined || body.length === 0) return body;
   try {
-    const plain = decoded.get(body) ?? decode(body, limit);
-    decoded.set(body, plain);
-    return plain;
+    return decode(body, limit);
   } catch (error) {
     if (error instanceof RangeError) throw new LimitFault('the body is larger than 4 MiB when decompressed');
     throw new Fault(`the body is not valid ${coding}`);

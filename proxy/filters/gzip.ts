@@ -4,6 +4,7 @@ import { createGunzip, createGzip } from 'node:zlib';
 import { CompressedBody } from '#proxy/compression/compressed-body.ts';
 import { negotiate } from '#proxy/compression/negotiate.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { noteDecompressed } from '#proxy/pipeline/built-memory.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { transformRequest, transformResponse, wrapResponseBody } from '#proxy/pipeline/transform.ts';
 import { addVary } from './vary.ts';
@@ -26,7 +27,10 @@ export function compressResponse(response: PipelineResponse, request: PipelineRe
 
 /** Returns false if the body is not compressed with gzip. */
 export function decompressRequest(request: PipelineRequest): boolean {
-  return isGzip(request.headers) && transformRequest(request, createGunzip) && decoded(request.headers);
+  const length = request.body?.length ?? 0;
+  if (!isGzip(request.headers) || !transformRequest(request, createGunzip)) return false;
+  noteDecompressed(request, length);
+  return decoded(request.headers);
 }
 
 export function decompressResponse(response: PipelineResponse): boolean {

@@ -237,7 +237,9 @@ abstract class MessageObject extends GoObject {
   readonly headers: HeaderList;
   /** Null if the template does not use it. */
   readonly body: Buffer | null;
-  private parsed: unknown;
+  private decoded: Buffer | null = null;
+  /** By parser. A template may use a body many times, for example in a loop. */
+  private results: Map<unknown, unknown> | null = null;
 
   constructor(headers: HeaderList, body: Buffer | null) {
     super();
@@ -246,17 +248,23 @@ abstract class MessageObject extends GoObject {
   }
 
   get text(): string {
-    return this.read(textOfBytes);
+    return this.once(textOfBytes, textOfBytes);
   }
 
-  /** Parses the body once; JSONBody and YAMLBody share the result, as in Easegress. */
+  /** Parses the body once, so a template sees its own changes to the result, as in Easegress. */
   parse(parser: (text: string) => unknown): unknown {
-    this.parsed ??= this.read((body) => parser(documentText(this.headers, body)));
-    return this.parsed;
+    return this.once(parser, (body) => parser(documentText(this.headers, body)));
+  }
+
+  private once<T>(key: unknown, parser: (body: Buffer) => T): T {
+    const results = (this.results ??= new Map());
+    if (!results.has(key)) results.set(key, this.read(parser));
+    return results.get(key) as T;
   }
 
   protected read<T>(parser: (body: Buffer) => T): T {
-    return parser(decodedBody(this.headers, this.body ?? Buffer.alloc(0)));
+    this.decoded ??= decodedBody(this.headers, this.body ?? Buffer.alloc(0));
+    return parser(this.decoded);
   }
 
   get length(): number {
@@ -273,7 +281,7 @@ const messageMembers = members<MessageObject>(
     RawBody: ({ body }) => body ?? Buffer.alloc(0),
     Body: ({ text }) => text,
     JSONBody: (self) => self.parse(jsonBody),
-    YAMLBody: (self) => self.parse((text) => parseYaml(text)),
+    YAMLBody: (self) => self.parse(parseYaml),
   },
 );
 
@@ -282,7 +290,7 @@ function jsonBody(text: string): unknown {
     // .NET and PowerShell write a byte order mark, which parsers may ignore (RFC 8259 8.1).
     return parseJsonBody(text.startsWith('\uFEFF') ? text.slice(1) : text);
   } catch (error) {
-    throw error instanceof Fault ? new Fault('the body is not valid JSON') : error;
+    throw error instanceof Fault && !(error instanceof LimitFault) ? new Fault('the body is not valid JSON') : error;
   }
 }
 

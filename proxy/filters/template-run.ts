@@ -3,15 +3,17 @@
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { reject } from '#proxy/pipeline/answers.ts';
+import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
 import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
 import { wholeRequest, wholeResponse } from '#proxy/pipeline/whole-body.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { Fault, TemplateError } from '#proxy/template/errors.ts';
-import type { Host } from '#proxy/template/limits.ts';
+import { type Host, spentMemory, withMemory } from '#proxy/template/limits.ts';
 import { type Output, type Template, type TemplateOptions, compileTemplate } from '#proxy/template/template.ts';
 import { fieldsOf } from '#proxy/template/uses.ts';
 import { type Dict, GoMap, setMember } from '#proxy/template/values.ts';
+import { keptOfParsing } from '#proxy/template/yaml.ts';
 import { ClientFault, RequestObject, ResponseObject } from './template-http.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
@@ -54,11 +56,24 @@ export class FilterTemplate {
 
   private finish(ctx: RequestContext, bodies: Bodies, use: UseOutput): ResultOrToken {
     try {
-      return use(this.compiled.template.render(new TemplateData(ctx, bodies), hostOf(ctx, this.scope)));
+      return withMemory(maxBuiltBytes(bodies), () => this.build(ctx, bodies, use));
     } catch (error) {
       if (error instanceof Fault || error instanceof TemplateError) return this.fail(ctx, error);
       throw error;
     }
+  }
+
+  /** The request keeps the output and what `use` parses from it. It is charged for what exceeds the bodies that were sent. */
+  private build(ctx: RequestContext, bodies: Bodies, use: UseOutput): ResultOrToken {
+    const output = this.compiled.template.render(new TemplateData(ctx, bodies), hostOf(ctx, this.scope));
+    const refusal = refusalToKeep(ctx, output.text.length);
+    if (refusal !== null) return this.fail(ctx, refusal);
+    const before = spentMemory();
+    const result = use(output);
+    let kept = output.text.length + (spentMemory() - before) * keptOfParsing;
+    for (const { length } of bodies.values()) kept -= length;
+    keepBuilt(ctx, kept);
+    return result;
   }
 
   private fail(ctx: RequestContext, error: Error): string {
@@ -120,6 +135,8 @@ const none: Bodies = new Map();
 class TemplateData extends GoMap {
   private readonly ctx: RequestContext;
   private readonly bodies: Bodies;
+  /** One for each message whose body was read, because it keeps what was parsed. */
+  private objects: Map<Message, unknown> | null = null;
 
   constructor(ctx: RequestContext, bodies: Bodies) {
     super('map[string]interface {}', none as never, null);
@@ -153,11 +170,19 @@ class TemplateData extends GoMap {
 
   private request(request: PipelineRequest | undefined): unknown {
     if (request === undefined) return null;
-    return new RequestObject(request, this.bodies.get(request) ?? null, this.ctx.peer);
+    return this.objectOf(request, (body) => new RequestObject(request, body, this.ctx.peer));
   }
 
   private response(response: PipelineResponse | undefined): unknown {
-    return response === undefined ? null : new ResponseObject(response, this.bodies.get(response) ?? null);
+    return response === undefined ? null : this.objectOf(response, (body) => new ResponseObject(response, body));
+  }
+
+  private objectOf(message: Message, create: (body: Buffer | null) => unknown): unknown {
+    const body = this.bodies.get(message);
+    if (body === undefined) return create(null);
+    const objects = (this.objects ??= new Map());
+    if (!objects.has(message)) objects.set(message, create(body));
+    return objects.get(message);
   }
 }
 

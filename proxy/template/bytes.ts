@@ -7,20 +7,24 @@ export function textOfBytes(bytes: Uint8Array): string {
   return text.includes('\ufffd') ? lossless(buffer) : text;
 }
 
+/** In one buffer: a piece for each invalid byte would take fifty times the memory. */
 function lossless(bytes: Buffer): string {
-  let text = '';
-  let start = 0;
-  let at = 0;
-  while (at < bytes.length) {
+  const units = Buffer.allocUnsafe(2 * bytes.length);
+  let length = 0;
+  const add = (unit: number): void => {
+    units[length++] = unit & 0xff;
+    units[length++] = unit >> 8;
+  };
+  for (let at = 0; at < bytes.length;) {
     const size = characterSize(bytes, at);
-    if (size > 0) {
-      at += size;
-      continue;
-    }
-    text += bytes.toString('utf8', start, at) + String.fromCharCode(0xdc00 + (bytes[at] as number));
-    start = ++at;
+    let code = bytes[at++] as number;
+    if (size === 0) code += 0xdc00;
+    else if (size > 1) code &= 0x7f >> size;
+    for (let i = 1; i < size; i++) code = (code << 6) | ((bytes[at++] as number) & 0x3f);
+    if (code > 0xffff) add(0xd7c0 + (code >> 10));
+    add(code > 0xffff ? 0xdc00 + (code & 0x3ff) : code);
   }
-  return text + bytes.toString('utf8', start);
+  return units.toString('utf16le', 0, length);
 }
 
 /** Length in bytes of the character at `at`; 0 if there is no valid one. */
@@ -40,8 +44,19 @@ function characterSize(bytes: Uint8Array, at: number): number {
 
 export function bytesOfText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text);
-  const parts = text.match(/[\udc80-\udcff]+|[^\udc80-\udcff]+/gu) ?? [];
-  return Buffer.concat(parts.map((part) => Buffer.from(part, /^[\udc80-\udcff]/u.test(part) ? 'latin1' : 'utf8')));
+  // Each lone surrogate has become the three bytes of U+FFFD, and those that stand for a byte are put right in place.
+  const bytes = Buffer.from(text);
+  let from = 0;
+  let length = 0;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.codePointAt(i) as number;
+    const end = from + (code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4);
+    if (code > 0xffff) i++;
+    if (code >= 0xdc80 && code <= 0xdcff) bytes[length++] = code - 0xdc00;
+    else while (from < end) bytes[length++] = bytes[from++] as number;
+    from = end;
+  }
+  return bytes.subarray(0, length);
 }
 
 /** In bytes. */

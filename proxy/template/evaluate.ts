@@ -193,12 +193,18 @@ function path(base: Eval, names: readonly string[], at: number): Eval {
 }
 
 function converted(evaluate: Eval, param: Param, at: number): Eval {
-  if (param === 'any') return (run) => evaluate(run) ?? null;
+  if (param === 'any') return (run) => scanned(evaluate(run)) ?? null;
   return (run) => {
-    const value = evaluate(run);
+    const value = scanned(evaluate(run));
     run.at = at;
     return toParam(value, param);
   };
+}
+
+/** A function may read all of a string, whatever it returns. */
+function scanned(value: unknown): unknown {
+  if (typeof value === 'string' && value.length > 1024) spend(value.length / 1024);
+  return value;
 }
 
 type Constant = NumberConstant | Extract<Operand, { kind: 'constant' | 'nil' }>;

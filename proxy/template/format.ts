@@ -136,6 +136,7 @@ class Printer {
     if (verb === 's' || verb === 'q') return this.string(textOfBytes(value), verb, value);
     if (verb === 'x' || verb === 'X') return this.hex(value, verb);
     const itemVerb = verb === 'v' ? 'd' : verb;
+    spend(value.length);
     return this.join('[', [...value], (item) => this.integer(BigInt(item), itemVerb, new Int('uint8', BigInt(item))));
   }
 

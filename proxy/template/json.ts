@@ -1,7 +1,8 @@
 // Reads and writes JSON like Go's encoding/json: keys are sorted, and `<`, `>` and `&` are escaped by default.
 
+import { jsonSize, shortNumber } from '#proxy/primitives/json-size.ts';
 import { Fault } from './errors.ts';
-import { maxDepth, maxText, spend, spendText } from './limits.ts';
+import { maxDepth, maxText, replaceEach, spend, spendMemory, spendText } from './limits.ts';
 import { GoObject, Int, JsonNumber, sortedEntries, typeOf } from './values.ts';
 
 export interface JsonStyle {
@@ -93,7 +94,7 @@ const withHtml = /["\\\0-\x1f\u2028\u2029\ud800-\udfff<>&]/gu;
 /* oxlint-enable no-control-regex */
 
 export function jsonString(text: string, escapesHtml: boolean): string {
-  return `"${text.replace(escapesHtml ? withHtml : always, escapeCharacter)}"`;
+  return `"${replaceEach(text, escapesHtml ? withHtml : always, escapeCharacter)}"`;
 }
 
 function escapeCharacter(character: string): string {
@@ -105,22 +106,70 @@ function escapeCharacter(character: string): string {
 
 /** Numbers become float64. Throws Fault. */
 export function parseJson(text: string): unknown {
-  return parsed(text, undefined);
+  spendParsing(text);
+  return parsed(text);
 }
 
-/** Numbers keep their digits, like Go's json.Number. */
+const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
+const shortNumbers = Array.from({ length: 10 ** shortNumber }, (_, value) => new JsonNumber(String(value)));
+
+/**
+ * Numbers keep their digits, like Go's json.Number. A reviver could tell them, but makes parsing ten times slower. So each
+ * number that may not print as it was written is replaced by its negative position in a list.
+ */
 export function parseJsonBody(text: string): unknown {
-  return parsed(text, (_key, value, { source }) => (typeof value === 'number' ? new JsonNumber(source ?? '') : value));
+  spendParsing(text);
+  const written: JsonNumber[] = [];
+  const pieces: (string | number)[] = [];
+  let copied = 0;
+  jsonSize(text, (start, end) => {
+    if (isPlainInteger(text, start, end)) return;
+    const digits = text.slice(start, end);
+    if (!jsonNumber.test(digits)) throw new Fault(notJson);
+    pieces.push(text.slice(copied, start), -written.push(new JsonNumber(digits)));
+    copied = end;
+  });
+  const root = [parsed(pieces.join('') + text.slice(copied))];
+  replaceNumbers(root, (value) =>
+    value < 0 ? written[-value - 1] : (shortNumbers[value] ?? new JsonNumber(String(value))),
+  );
+  return root[0];
 }
 
-type Reviver = (this: unknown, key: string, value: unknown, context: { readonly source?: string }) => unknown;
+/** Up to 15 digits, which a double holds exactly. */
+function isPlainInteger(text: string, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) if (text.charCodeAt(at) < 0x30 || text.charCodeAt(at) > 0x39) return false;
+  return end - start <= 15;
+}
 
-function parsed(text: string, reviver: Reviver | undefined): unknown {
+/** Without recursion, because the nesting is the sender's choice. */
+function replaceNumbers(root: unknown[], replacement: (value: number) => unknown): void {
+  type Members = Record<string | number, unknown>;
+  const open: object[] = [root];
+  const visit = (parent: object, key: string | number): void => {
+    const value = (parent as Members)[key];
+    // The key exists, so `__proto__` is an ordinary one here.
+    if (typeof value === 'number') (parent as Members)[key] = replacement(value);
+    else if (typeof value === 'object' && value !== null) open.push(value);
+  };
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    if (Array.isArray(next)) for (let i = 0; i < next.length; i++) visit(next, i);
+    else for (const key of Object.keys(next)) visit(next, key);
+  }
+}
+
+const notJson = 'the string is not valid JSON';
+
+function spendParsing(text: string): void {
   spendText(text.length);
+  spendMemory(jsonSize(text));
+}
+
+function parsed(text: string): unknown {
   try {
-    return JSON.parse(text, reviver as Parameters<typeof JSON.parse>[1]);
+    return JSON.parse(text);
   } catch (error) {
-    if (error instanceof SyntaxError) throw new Fault('the string is not valid JSON');
+    if (error instanceof SyntaxError) throw new Fault(notJson);
     throw error;
   }
 }

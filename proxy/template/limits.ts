@@ -45,8 +45,49 @@ export function spend(count: number): void {
   if (steps > maxSteps) throw new LimitFault(`the template exceeds ${maxSteps} steps`);
 }
 
+/** For characters that are handled one by one, such as those that need an escape. */
+export function spendCharacters(count: number): void {
+  spend(count / 2);
+}
+
+/** `text.replace()` for a pattern that may match each character. */
+export function replaceEach(text: string, pattern: RegExp, change: (match: string) => string): string {
+  return text.replace(pattern, (match) => {
+    spendCharacters(1);
+    return change(match);
+  });
+}
+
 /** Must be called before building a string of that length. */
 export function spendText(length: number): void {
   if (length > maxText) throw new LimitFault(`the template builds a string longer than ${maxText / 1024 / 1024} MiB`);
   spend(length / 64);
+}
+
+let built = 0;
+let maxBuilt = Number.POSITIVE_INFINITY;
+
+/** Limits what `run` builds by parsing JSON and YAML, which includes the output of a template. */
+export function withMemory<T>(bytes: number, run: () => T): T {
+  const [outerBuilt, outerMax] = [built, maxBuilt];
+  built = 0;
+  maxBuilt = bytes;
+  try {
+    return run();
+  } finally {
+    built = outerBuilt;
+    maxBuilt = outerMax;
+  }
+}
+
+/** Must be called before building values of that size. */
+export function spendMemory(bytes: number): void {
+  built += bytes;
+  if (built <= maxBuilt) return;
+  const limit = `${Math.floor(maxBuilt / 1024 / 1024)} MiB`;
+  throw new LimitFault(`the JSON or YAML has too many values for ${limit} of memory`);
+}
+
+export function spentMemory(): number {
+  return built;
 }

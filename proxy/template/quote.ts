@@ -1,5 +1,7 @@
 // Quotes strings like Go's strconv.Quote.
 
+import { replaceEach } from './limits.ts';
+
 const escapes: Readonly<Record<string, string>> = {
   '\x07': '\\a',
   '\b': '\\b',
@@ -27,10 +29,10 @@ export function quoteCharacter(code: number, asciiOnly = false): string {
 }
 
 function escapeFor(text: string, mark: string, asciiOnly: boolean): string {
-  const escaped = text.replace(/["'\\]/g, (c) => (c === '\\' ? '\\\\' : c === mark ? `\\${c}` : c));
-  const safe = escaped.replace(unprintable, escapeCharacter);
+  const escaped = replaceEach(text, /["'\\]/g, (c) => (c === '\\' ? '\\\\' : c === mark ? `\\${c}` : c));
+  const safe = replaceEach(escaped, unprintable, escapeCharacter);
   // oxlint-disable-next-line no-control-regex -- all that is not ASCII
-  return asciiOnly ? safe.replace(/[^\0-\x7f]/gu, escapeCharacter) : safe;
+  return asciiOnly ? replaceEach(safe, /[^\0-\x7f]/gu, escapeCharacter) : safe;
 }
 
 function escapeCharacter(character: string): string {

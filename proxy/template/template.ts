@@ -246,7 +246,10 @@ function* itemsOf(value: unknown, withKeys: boolean): Generator<readonly [key: u
   } else if (value instanceof Uint8Array) {
     for (const [i, byte] of value.entries()) yield [BigInt(i), new Int('uint8', BigInt(byte))];
   } else if (kindOf(value) === 'map') {
-    yield* sortedEntries(value);
+    const entries = sortedEntries(value);
+    // The loop may end early.
+    spend(entries.length / 2);
+    yield* entries;
   } else if ((typeof value === 'bigint' || value instanceof Int) && !withKeys) {
     const end = typeof value === 'bigint' ? value : value.value;
     for (let i = 0n; i < end; i++) yield [undefined, typeof value === 'bigint' ? i : new Int(value.type, i)];

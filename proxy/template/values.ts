@@ -12,6 +12,7 @@
 // Objects may come from untrusted JSON. Only own properties count, so `constructor` and `__proto__` are ordinary keys.
 
 import { Fault } from './errors.ts';
+import { spend } from './limits.ts';
 
 export type IntType = 'int64' | 'int32' | 'uint8' | 'uint32';
 
@@ -199,7 +200,9 @@ export function isTrue(value: unknown): boolean {
 export function sizeOf(value: object): number {
   if (Array.isArray(value) || value instanceof Uint8Array) return value.length;
   if (value instanceof GoMap) return value.entries.size;
-  return Object.keys(value).length;
+  const { length } = Object.keys(value);
+  spend(length / 4);
+  return length;
 }
 
 /** Own members only; undefined when there is none. */

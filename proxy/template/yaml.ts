@@ -19,10 +19,30 @@ import {
 } from 'js-yaml';
 import { readInt } from './constants.ts';
 import { Fault } from './errors.ts';
-import { maxDepth } from './limits.ts';
+import { maxDepth, spendMemory } from './limits.ts';
 import { type Inserted, placeValues } from './yaml-places.ts';
 
 const maxAliases = 1000;
+
+/** Memory for a value while it is parsed. Most of it is the parser's events; a quarter stays. */
+const nodeBytes = 144;
+export const keptOfParsing = 1 / 4;
+
+/** Lines, and escapes in quotes, are pieces of their own while a scalar is put together. */
+const pieceBytes = 32;
+const piece = /[\r\n\\]|''/g;
+
+/** The parser has no limit or callback for the number of nodes, but it compares the depth of each one with this. */
+const countingDepth = {
+  valueOf(): number {
+    spendMemory(nodeBytes);
+    return maxDepth;
+  },
+  toString: () => String(maxDepth),
+} as unknown as number;
+
+/** May start an empty item or pair, for which the parser builds nodes without that comparison. */
+const emptyNode = /-[ \t]*[\r\n#]|\?\s/g;
 
 /** Integers of Go's yaml.v3, including `0x1f`, `0o17`, `017` and `1_000`. */
 const intTag = defineScalarTag<bigint | number>('tag:yaml.org,2002:int', {
@@ -48,10 +68,13 @@ export interface YamlOptions {
 
 /** Returns the first document, or null. Throws Fault. */
 export function parseYaml(text: string, { asTexts = false, inserted = [] }: YamlOptions = {}): unknown {
+  if (inserted.length > 0) spendMatches(text, piece, pieceBytes);
   const { text: source, free } = inserted.length === 0 ? { text, free: [] } : placeValues(text, inserted);
+  spendMatches(source, piece, pieceBytes);
+  spendMatches(source, emptyNode, 2 * nodeBytes);
   let documents: unknown[];
   try {
-    const events = parseEvents(source, { maxDepth });
+    const events = parseEvents(source, { maxDepth: countingDepth });
     if (free.length > 0) checkKeys(source, events, free);
     documents = constructFromEvents(events, { source, schema: asTexts ? texts : typed, maxAliases });
   } catch (error) {
@@ -60,6 +83,11 @@ export function parseYaml(text: string, { asTexts = false, inserted = [] }: Yaml
     throw new Fault(`invalid YAML${lineOf(error)}`);
   }
   return documents[0] ?? null;
+}
+
+function spendMatches(text: string, pattern: RegExp, bytes: number): void {
+  pattern.lastIndex = 0;
+  while (pattern.test(text)) spendMemory(bytes);
 }
 
 /** Line of a top-level key or list index in valid YAML. Null for a key that is escaped or merged in. */
@@ -97,7 +125,8 @@ interface Open {
   count: number;
 }
 
-function checkKeys(source: string, events: Events, inserted: Inserted[]): void {
+function checkKeys(source: string, events: Events, free: readonly Inserted[]): void {
+  const inserted = free.toReversed();
   const open: Open[] = [];
   let documents = 0;
   for (const event of events) {
@@ -126,16 +155,17 @@ const documentEvent = 1;
 const mappingEvent = 3;
 const popEvent = 6;
 
-/** True if a key was printed by an action that did not print its map. */
+/** True if a key was printed by an action that did not print its map. `inserted` has the next value last. */
 function isForeign(source: string, inserted: Inserted[], { key, map }: { key: number; map: number }): boolean {
   // An empty key, which no template needs.
   if (key === -1) return true;
-  const index = inserted.findIndex(({ start, end }) => key >= start && key < end && map < start);
-  const found = inserted[index];
-  if (found === undefined || found.authored.includes(':')) return false;
+  // Keys come in the order of the text, so values that end before this one are done with.
+  while ((inserted.at(-1)?.end ?? Number.POSITIVE_INFINITY) <= key) inserted.pop();
+  const found = inserted.at(-1);
+  if (found === undefined || key < found.start || map >= found.start || found.authored.includes(':')) return false;
   if (key > found.start || !fillsLines(source, found)) return true;
   // The author inserts whole lines here.
-  inserted.splice(index, 1);
+  inserted.pop();
   return false;
 }
 

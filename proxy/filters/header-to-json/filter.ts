@@ -4,6 +4,7 @@
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
 import { type FilterScope, type PipelineRequest, type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
 import { replaceRequestBody } from '#proxy/pipeline/whole-body.ts';
@@ -76,12 +77,16 @@ interface Change {
 function change(ctx: RequestContext, scope: FilterScope, { request, data, fields }: Change): string {
   let body: string;
   try {
-    body = addToJson(data, fields);
+    body = addToJson(data, fields, maxBuiltBytes(new Map([[request, data]])));
   } catch (error) {
     if (!(error instanceof JsonBodyError)) throw error;
     reject(ctx, rejection(scope, error.status, error.message));
     return 'jsonEncodeDecodeErr';
   }
+  const growth = body.length - data.length;
+  const refusal = refusalToKeep(ctx, growth);
+  if (refusal !== null) return unreadable(ctx, scope, refusal);
+  keepBuilt(ctx, growth);
   replaceRequestBody(request, Buffer.from(body));
   const type = request.headers.get('content-type') ?? '';
   if (!/^application\/(?:[^;\s]+\+)?json\s*(?:;|$)/i.test(type))

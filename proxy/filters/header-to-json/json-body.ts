@@ -2,6 +2,7 @@
 // everything else stays as the client wrote it, including numbers that do not fit a double, such as 64-bit IDs.
 
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { endOfString, jsonSize } from '#proxy/primitives/json-size.ts';
 import { isMapping } from '#proxy/primitives/mapping.ts';
 
 /** An array of many small objects grows by the members for each of them. */
@@ -17,11 +18,11 @@ export class JsonBodyError extends Error {
   }
 }
 
-/** `fields` replace members of the same name. */
-export function addToJson(data: Buffer, fields: Readonly<Record<string, unknown>>): string {
+/** `fields` replace members of the same name. Parsing may take `maxBytes` of memory. */
+export function addToJson(data: Buffer, fields: Readonly<Record<string, unknown>>, maxBytes: number): string {
   const added = JSON.stringify(fields);
   if (data.length === 0) return added;
-  const text = checkedText(data);
+  const text = checkedText(data, maxBytes);
   const names = new Set(Object.keys(fields));
   let result = '';
   let at = 0;
@@ -38,13 +39,15 @@ export function addToJson(data: Buffer, fields: Readonly<Record<string, unknown>
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /** JSON that is an object, or an array of nothing but objects. */
-function checkedText(data: Buffer): string {
+function checkedText(data: Buffer, maxBytes: number): string {
   let text: string;
   let value: unknown;
   try {
     text = utf8.decode(data);
+    if (jsonSize(text) > maxBytes) throw new JsonBodyError(413, 'the request body has too many JSON values');
     value = JSON.parse(text);
   } catch (error) {
+    if (error instanceof JsonBodyError) throw error;
     throw new JsonBodyError(400, 'the request body is not JSON', { cause: error });
   }
   if (isMapping(value) || (Array.isArray(value) && value.every(isMapping))) return text;
@@ -71,17 +74,9 @@ const space = 0x20;
 const quote = 0x22;
 const comma = 0x2c;
 const openBracket = 0x5b;
-const backslash = 0x5c;
 const closeBracket = 0x5d;
 const openBrace = 0x7b;
 const closeBrace = 0x7d;
-
-/** Behind the quote that ends the string which begins at `start`. */
-function endOfString(text: string, start: number): number {
-  let at = start + 1;
-  for (let code = text.charCodeAt(at); code !== quote; code = text.charCodeAt(at)) at += code === backslash ? 2 : 1;
-  return at + 1;
-}
 
 /** The comma or bracket that ends the value. */
 function endOfValue(text: string, start: number): number {

@@ -14,6 +14,7 @@ import {
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { LimitedBody } from '#proxy/pipeline/limited-body.ts';
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
@@ -70,9 +71,12 @@ class RequestAdaptor implements FilterInstance {
     const { maxBodySize } = ctx;
     if (request.body !== null) request.body = new LimitedBody(request.body, { bytes: maxBodySize });
     if (maxBodySize < 0 || maxBodySize > maxWholeBody) return this.sign(ctx, request);
-    return withRequestBody(ctx, (error) =>
-      error === null ? this.sign(ctx, request) : this.refuse(ctx, error, 'decompressFailed'),
-    );
+    return withRequestBody(ctx, (error, { length }) => {
+      const refusal = error ?? refusalToKeep(ctx, length);
+      if (refusal !== null) return this.refuse(ctx, refusal, 'decompressFailed');
+      keepBuilt(ctx, length);
+      return this.sign(ctx, request);
+    });
   }
 
   private sign(ctx: RequestContext, request: PipelineRequest): ResultOrToken {

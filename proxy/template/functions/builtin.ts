@@ -3,7 +3,7 @@
 import { lengthOf, sliceBytes, bytesOfText } from '../bytes.ts';
 import { Fault } from '../errors.ts';
 import { printed, sprintAll, sprintf, sprint } from '../format.ts';
-import { spendText } from '../limits.ts';
+import { replaceEach, spendText } from '../limits.ts';
 import {
   GoMap,
   GoObject,
@@ -148,12 +148,12 @@ const htmlEscapes: Readonly<Record<string, string>> = {
 
 function escapeHtml(text: string): string {
   // oxlint-disable-next-line no-control-regex -- HTML has no zero byte
-  return text.replace(/["'&<>\0]/g, (c) => htmlEscapes[c] ?? c);
+  return replaceEach(text, /["'&<>\0]/g, (c) => htmlEscapes[c] ?? c);
 }
 
 function escapeJs(text: string): string {
   // oxlint-disable-next-line no-control-regex -- they are escaped
-  return text.replace(/[\\'"<>&=\0-\x1f]|[^\0-\x7f]/gu, (c) => {
+  return replaceEach(text, /[\\'"<>&=\0-\x1f]|[^\0-\x7f]/gu, (c) => {
     if (c === '\\' || c === "'" || c === '"') return `\\${c}`;
     if (/[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(c) && c > '\x7f') return c;
     const code = c.codePointAt(0) ?? 0;
@@ -164,11 +164,25 @@ function escapeJs(text: string): string {
 /** Go's url.QueryEscape. */
 export function escapeQuery(text: string): string {
   if (/^[\w.~-]*$/.test(text)) return text;
-  let escaped = '';
-  for (const byte of bytesOfText(text)) {
-    const c = String.fromCharCode(byte);
-    if (/[\w.~-]/.test(c)) escaped += c;
-    else escaped += c === ' ' ? '+' : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+  return percentEncoded(text, /[\w.~-]/, '+');
+}
+
+const hexDigits = '0123456789ABCDEF';
+
+/** `kept` matches the characters that need no escape. */
+export function percentEncoded(text: string, kept: RegExp, space: '+' | '%20'): string {
+  const bytes = bytesOfText(text);
+  const encoded = Buffer.allocUnsafe(3 * bytes.length);
+  const isKept: boolean[] = [];
+  let length = 0;
+  for (const byte of bytes) {
+    if (byte === 0x20 && space === '+') encoded[length++] = 0x2b;
+    else if ((isKept[byte] ??= kept.test(String.fromCharCode(byte)))) encoded[length++] = byte;
+    else {
+      encoded[length++] = 0x25;
+      encoded[length++] = hexDigits.charCodeAt(byte >> 4);
+      encoded[length++] = hexDigits.charCodeAt(byte & 0xf);
+    }
   }
-  return escaped;
+  return encoded.toString('latin1', 0, length);
 }

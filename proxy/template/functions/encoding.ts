@@ -5,6 +5,7 @@ import path from 'node:path/posix';
 import { bytesOfText, textOfBytes } from '../bytes.ts';
 import { Fault } from '../errors.ts';
 import { jsonString } from '../json.ts';
+import { spendCharacters } from '../limits.ts';
 import { escapeQuery } from './builtin.ts';
 import { func, type Functions } from './define.ts';
 
@@ -49,6 +50,7 @@ function decodeBase64(text: string): string {
 const base32 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
 function encodeBase32(text: string): string {
+  spendCharacters(text.length);
   let encoded = '';
   let bits = 0;
   let value = 0;
@@ -65,6 +67,7 @@ function decodeBase32(text: string): string {
   if (plain.length % 8 !== 0 || !/^[A-Z2-7]*(?:={0,1}|={3,4}|={6})$/.test(plain)) {
     return `illegal base32 data at input byte ${wrongByte32(plain)}`;
   }
+  spendCharacters(plain.length);
   const bytes: number[] = [];
   let bits = 0;
   let value = 0;

@@ -75,10 +75,11 @@ function withMust(name: string, definition: Func): Functions {
 }
 
 function itemsOf(list: unknown): readonly unknown[] {
-  if (list instanceof Uint8Array) return [...list].map((byte) => new Int('uint8', BigInt(byte)));
-  if (!Array.isArray(list)) throw new Fault(`expected a list, found a value of type ${typeOf(list)}`);
+  if (!Array.isArray(list) && !(list instanceof Uint8Array)) {
+    throw new Fault(`expected a list, found a value of type ${typeOf(list)}`);
+  }
   spend(list.length);
-  return list;
+  return Array.isArray(list) ? list : Array.from(list, (byte) => new Int('uint8', BigInt(byte)));
 }
 
 function includes(list: readonly unknown[], wanted: unknown): boolean {

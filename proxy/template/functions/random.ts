@@ -16,8 +16,8 @@ export const randomFunctions: Functions = {
   randAscii: randomText(printable),
   uuidv4: func([], () => randomUUID()),
   shuffle: func(['string'], (text) => {
+    spend(text.length);
     const characters = Array.from(text);
-    spend(characters.length);
     for (let i = characters.length - 1; i > 0; i--) {
       const other = Math.floor(host().random() * (i + 1));
       [characters[i], characters[other]] = [characters[other] as string, characters[i] as string];

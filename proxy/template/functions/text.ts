@@ -3,7 +3,7 @@
 import { lengthOf, sliceBytes, textOfBytes } from '../bytes.ts';
 import { Fault } from '../errors.ts';
 import { sprint } from '../format.ts';
-import { spendText } from '../limits.ts';
+import { maxText, replaceEach, spendCharacters, spendText } from '../limits.ts';
 import { quote } from '../quote.ts';
 import { GoMap, compareTexts, stringOf, typedList } from '../values.ts';
 import { func, variadic, type Functions } from './define.ts';
@@ -21,7 +21,7 @@ export const textFunctions: Functions = {
   }),
   upper: func(['string'], upper),
   lower: func(['string'], lower),
-  title: func(['string'], (text) => text.replace(/(?<![\p{L}\p{Nd}_])[\p{L}\p{Nd}]/gu, upper)),
+  title: func(['string'], (text) => replaceEach(text, /(?<![\p{L}\p{Nd}_])[\p{L}\p{Nd}]/gu, upper)),
   trunc: func(['int', 'string'], truncate),
   substr: func(['int', 'int', 'string'], substring),
   repeat: func(['int', 'string'], (count, text) => {
@@ -66,8 +66,13 @@ export function toText(value: unknown): string {
 /** Converts a list to strings and drops nulls; other values become a list of one. */
 function toTexts(value: unknown): string[] {
   if (value === null) return typedList('[]string', []);
-  const values = Array.isArray(value) ? present(value) : value instanceof Uint8Array ? [...value].map(BigInt) : [value];
+  const values = Array.isArray(value) ? present(value) : value instanceof Uint8Array ? bytesAsList(value) : [value];
   return typedList('[]string', values.map(toText));
+}
+
+function bytesAsList(bytes: Uint8Array): bigint[] {
+  spendCharacters(bytes.length);
+  return Array.from(bytes, BigInt);
 }
 
 function present(values: readonly unknown[]): unknown[] {
@@ -94,6 +99,7 @@ function trimBy(text: string, goes: (character: string) => boolean): string {
   while (start < end) {
     const character = String.fromCodePoint(text.codePointAt(start) as number);
     if (!goes(character)) break;
+    spendCharacters(1);
     start += character.length;
   }
   while (end > start) {
@@ -101,6 +107,7 @@ function trimBy(text: string, goes: (character: string) => boolean): string {
     const isPair = last >= 0xdc00 && last <= 0xdfff && (text.codePointAt(end - 2) ?? 0) > 0xffff;
     const character = text.slice(isPair ? end - 2 : end - 1, end);
     if (!goes(character)) break;
+    spendCharacters(1);
     end -= character.length;
   }
   return text.slice(start, end);
@@ -119,6 +126,10 @@ function lower(text: string): string {
 }
 
 function mapped(text: string, change: (character: string) => string): string {
+  // Only `Σ` depends on its neighbours.
+  const whole = change(text);
+  if (whole.length === text.length && !text.includes('Σ')) return whole;
+  spendCharacters(text.length);
   let result = '';
   for (const character of text) {
     const changed = change(character);
@@ -153,6 +164,7 @@ function indent(spaces: number, text: string): string {
 
 /** An empty `part` matches before each character and at the end. */
 function replaceAll(part: string, replacement: string, text: string): string {
+  if (part === '') spendCharacters(text.length);
   const pieces = part === '' ? ['', ...Array.from(text), ''] : text.split(part);
   spendText(text.length);
   spendText(text.length + (pieces.length - 1) * replacement.length);
@@ -162,7 +174,9 @@ function replaceAll(part: string, replacement: string, text: string): string {
 /** Returns at most `most` pieces; all if it is negative. */
 function split(text: string, separator: string, most: number): string[] {
   if (most === 0) return typedList('[]string', []);
-  const pieces = separator === '' ? Array.from(text) : text.split(separator);
+  // This many pieces exceed the limit below.
+  const tooMany = maxText / 64 + 1;
+  const pieces = separator === '' ? Array.from(text.slice(0, 2 * tooMany)) : text.split(separator, tooMany);
   spendText(text.length + 64 * pieces.length);
   if (most > 0 && pieces.length > most) {
     const rest = pieces.slice(most - 1).join(separator);

@@ -1,6 +1,6 @@
 // Sprig's `urlParse` and `urlJoin`, which represent URLs as maps.
 
-import { bytesOfText } from '../bytes.ts';
+import { percentEncoded } from './builtin.ts';
 import { unescapeQuery } from './encoding.ts';
 import { Fault } from '../errors.ts';
 import { type Dict, hasMember } from '../values.ts';
@@ -63,11 +63,5 @@ function unescape(text: string): string {
 }
 
 function escape(text: string): string {
-  let escaped = '';
-  for (const byte of bytesOfText(text)) {
-    const character = String.fromCharCode(byte);
-    if (/[\w.~$&+,/:;=@!'()*-]/.test(character)) escaped += character;
-    else escaped += `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
-  }
-  return escaped;
+  return percentEncoded(text, /[\w.~$&+,/:;=@!'()*-]/, '%20');
 }

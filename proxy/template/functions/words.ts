@@ -1,11 +1,11 @@
 // Sprig functions for letter case, abbreviation and line wrapping.
 
 import { bytesOfText, textOfBytes } from '../bytes.ts';
-import { spendText } from '../limits.ts';
+import { replaceEach, spend, spendCharacters, spendText } from '../limits.ts';
 import { func, type Functions } from './define.ts';
 
 export const wordFunctions: Functions = {
-  untitle: func(['string'], (text) => text.replace(/(?<!\S)\S/gu, (first) => first.toLowerCase())),
+  untitle: func(['string'], (text) => replaceEach(text, /(?<!\S)\S/gu, (first) => first.toLowerCase())),
   swapcase: func(['string'], swapCase),
   nospace: func(['string'], (text) => text.replace(/\s/gu, '')),
   initials: func(['string'], (text) => (text.match(/(?<!\S)\S/gu) ?? []).join('')),
@@ -24,7 +24,9 @@ export const wordFunctions: Functions = {
 
 /** Swaps lower and upper case. */
 function swapCase(text: string): string {
-  return text.replace(/\p{L}/gu, (letter) => (/\p{Ll}/u.test(letter) ? letter.toUpperCase() : letter.toLowerCase()));
+  return replaceEach(text, /\p{L}/gu, (letter) =>
+    /\p{Ll}/u.test(letter) ? letter.toUpperCase() : letter.toLowerCase(),
+  );
 }
 
 /** Runs `change` on a string with one character per byte. */
@@ -58,9 +60,14 @@ const pieces = new RegExp(
   'gv',
 );
 
+const stepsOfPiece = 8;
+
 /** `HTTPServer2Go` becomes `http_server2_go`: digits belong to the previous word unless lowercase letters follow. */
 function separated(text: string, separator: string): string {
-  const found = [...text.matchAll(pieces)].map(({ 0: piece, groups = {} }) => ({ piece, ...groups }) as Piece);
+  const found = Array.from(text.matchAll(pieces), ({ 0: piece, groups = {} }): Piece => {
+    spend(stepsOfPiece);
+    return { piece, gap: groups['gap'], mark: groups['mark'], number: groups['number'], small: groups['small'] };
+  });
   let result = '';
   let isInside = false;
   for (let i = 0; i < found.length; i++) {
@@ -83,20 +90,17 @@ function separated(text: string, separator: string): string {
 
 interface Piece {
   readonly piece: string;
-  readonly gap?: string;
-  readonly mark?: string;
-  readonly number?: string;
-  readonly small?: string;
+  readonly gap: string | undefined;
+  readonly mark: string | undefined;
+  readonly number: string | undefined;
+  readonly small: string | undefined;
 }
 
 /** Keeps leading separators, and all but the last character of longer ones. */
 function camelCase(text: string): string {
   const start = /^[-_\s]*/u.exec(text)?.[0] ?? '';
   const rest = text.slice(start.length);
-  const joined = rest.replace(
-    /([-_\s]*)[-_\s]([^-_\s])/gu,
-    (_, kept: string, next: string) => kept + next.toUpperCase(),
-  );
+  const joined = replaceEach(rest, /[-_\s][^-_\s]/gu, (pair) => pair.slice(1).toUpperCase());
   return start + joined.slice(0, 1).toUpperCase() + joined.slice(1);
 }
 
@@ -118,7 +122,9 @@ function wrap(text: string, width: number, { lineEnd, breaksWords }: Wrapping): 
         at++;
         continue;
       }
-      let space = bytes.lastIndexOf(' ', at + size);
+      spendCharacters(1);
+      // Only this line is searched, or a text without spaces would take quadratic time.
+      let space = at + bytes.slice(at, at + size + 1).lastIndexOf(' ');
       if (space < at && !breaksWords) space = bytes.indexOf(' ', at + size);
       if (space < at && !breaksWords) break;
       wrapped += bytes.slice(at, space < at ? at + size : space) + end;

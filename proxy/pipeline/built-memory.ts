@@ -1,0 +1,50 @@
+// Memory for what filters build from a body, which can be a thousand times what the client has sent. What is only needed
+// while a filter runs has a bound, because filters run one at a time. What the request keeps counts as its client's memory.
+
+import { ProxyError } from '#proxy/exchange/error.ts';
+import { holdBytes, memoryBudget, overBudget } from '#proxy/exchange/memory-budget.ts';
+import type { RequestContext } from './filter.ts';
+
+export const builtLimits = {
+  /** Ordinary JSON of 4 MiB can be parsed within this. */
+  least: 48 * 1024 * 1024,
+  /** Only reached by a body that was compressed far better than ordinary documents are. */
+  perByte: 1024,
+  /** Ordinary JSON of 4 MiB can also be printed and parsed as YAML within this. */
+  most: 192 * 1024 * 1024,
+  /** Less than this is part of the ordinary cost of a request. */
+  uncounted: 16 * 1024,
+} as const;
+
+const compressedLengths = new WeakMap<object, number>();
+
+/** For a message that a filter decompresses. `length` is that of its former body, or -1. */
+export function noteDecompressed(message: object, length: number): void {
+  compressedLengths.set(message, Math.max(0, length));
+}
+
+/** Bytes that one run of a filter may build from these bodies, by message. Without any, it works on data of earlier runs. */
+export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
+  const { least, perByte, most } = builtLimits;
+  const { limit } = memoryBudget;
+  const max = Number.isFinite(limit) ? Math.max(most, 0.75 * limit) : most;
+  if (bodies.size === 0) return max;
+  let sent = 0;
+  for (const [message, { length }] of bodies) sent += compressedLengths.get(message) ?? length;
+  return Math.min(max, Math.max(least, perByte * sent));
+}
+
+/** Null if the request may keep that much more. The first to exceed a limit may, so that a single large body is served. */
+export function refusalToKeep({ peer }: RequestContext, bytes: number): ProxyError | null {
+  if (bytes <= builtLimits.uncounted) return null;
+  if (overBudget()) return new ProxyError('Overloaded', 'the data thread is out of memory for clients');
+  return peer.memory?.over === true ? new ProxyError('Overloaded', 'client address exceeds its memory share') : null;
+}
+
+/** Charges the budget and the client's address until the request ends. */
+export function keepBuilt(ctx: RequestContext, bytes: number): void {
+  if (bytes <= builtLimits.uncounted) return;
+  const held = holdBytes(ctx, ctx.peer.memory ?? null);
+  held.add(Math.ceil(bytes));
+  ctx.onDone(() => held.release());
+}

@@ -1,0 +1,49 @@
+// Estimates the memory that parsing a JSON text takes, without building anything. It depends on the number of values and not
+// on the length: `{},` has three bytes and takes a hundred. The text need not be valid.
+
+/** Bytes, including what the parser needs while it works. */
+const sizes = { slot: 8, container: 96, string: 24, member: 24, number: 104 };
+
+/** Numbers of up to this many characters are shared, not built. */
+export const shortNumber = 2;
+
+/** `onNumber` gets the place of each run of characters that looks like a number. */
+export function jsonSize(text: string, onNumber?: (start: number, end: number) => void): number {
+  let size = text.length;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x22) {
+      at = endOfString(text, at) - 1;
+      size += sizes.string;
+    } else if (code === 0x2c) size += sizes.slot;
+    else if (code === 0x3a) size += sizes.member;
+    else if (code === 0x5b || code === 0x7b) size += sizes.container;
+    else if (code === 0x2d || isDigit(code)) {
+      const start = at;
+      while (isInNumber(text.charCodeAt(at + 1))) at++;
+      if (at - start >= shortNumber || code === 0x2d) size += sizes.number;
+      onNumber?.(start, at + 1);
+    }
+  }
+  return size;
+}
+
+/** Behind the quote that ends the string which begins at `start`. */
+export function endOfString(text: string, start: number): number {
+  let at = start + 1;
+  while (at < text.length) {
+    const code = text.charCodeAt(at);
+    if (code === 0x22) break;
+    at += code === 0x5c ? 2 : 1;
+  }
+  return at + 1;
+}
+
+function isDigit(code: number): boolean {
+  return code >= 0x30 && code <= 0x39;
+}
+
+/** A digit, a sign, a point or an `e`. */
+function isInNumber(code: number): boolean {
+  return isDigit(code) || code === 0x2b || code === 0x2d || code === 0x2e || (code | 0x20) === 0x65;
+}
