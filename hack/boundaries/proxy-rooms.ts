@@ -164,7 +164,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   // Access log and request metrics.
   'proxy/records': { rooms: ['proxy/exchange', 'proxy/otlp', 'proxy/pipeline', 'proxy/process', ...contract] },
   'proxy/records/access-log-otlp.ts': {
-    rooms: ['proxy/records'],
+    rooms: ['proxy/primitives/control-characters.ts', 'proxy/records'],
     packages: ['@opentelemetry/otlp-transformer', '@opentelemetry/resources'],
   },
   'proxy/records/access-log-settings.ts': { rooms: ['proxy/process', 'proxy/records', ...contract], packages: ['zod'] },
