@@ -25,6 +25,15 @@ const credentials: readonly (readonly [field: string, fields: Record<string, unk
   ['users', { basicAuth: { users: `ada:${canary}` } }],
   ['users of an unknown form', { basicAuth: { users: canary } }],
   ['a hash of an unknown kind', { basicAuth: { users: `ada:$x$${canary}` } }],
+  [
+    'bindPassword',
+    {
+      basicAuth: {
+        mode: 'LDAP',
+        ldap: { host: 'a', port: 1, baseDN: 'a', search: { bindDN: 'a', bindPassword: canary } },
+      },
+    },
+  ],
   ['keyBase64', { basicAuth: { mode: 'LDAP', ldap: { host: 'a', port: 1, baseDN: 'a', keyBase64: canary } } }],
   ['a secret that is a list', { jwt: { algorithm: 'HS256', secret: [canary] } }],
 ];

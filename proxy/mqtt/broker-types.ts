@@ -67,7 +67,8 @@ export interface BrokerSettings {
 
 export interface Client {
   readonly clientId: string;
-  readonly username: string | undefined;
+  /** The `connect` hook may replace it with the name of the account. */
+  username: string | undefined;
   /** 3 is MQTT 3.1, 4 is MQTT 3.1.1. */
   readonly version: 3 | 4 | 5;
   readonly peer: Peer;

@@ -61,6 +61,11 @@ function splitShare(text: string): Pick<PacketFacts, 'topic' | 'shareGroup'> {
   return { topic: filter, shareGroup: group };
 }
 
+interface Run {
+  readonly pipeline: PipelineInstance;
+  readonly client: Client;
+}
+
 class PacketPipeline {
   private readonly slot: Slot;
   private readonly warning: RareWarning;
@@ -85,7 +90,7 @@ class PacketPipeline {
       ends.push(end);
       wake?.();
     });
-    if (ends.length > 0) return this.finish(ctx, pipeline, ends[0]);
+    if (ends.length > 0) return this.finish(ctx, { pipeline, client }, ends[0]);
     const timer = setTimeout(() => ctx.abort(late), longestRunMs).unref();
     const bytes = runBytes + (facts.topic?.length ?? 0) + (facts.message?.payload.length ?? 0);
     this.waitingBytes += bytes;
@@ -93,12 +98,13 @@ class PacketPipeline {
       wake = () => {
         clearTimeout(timer);
         this.waitingBytes -= bytes;
-        resolve(this.finish(ctx, pipeline, ends[0]));
+        resolve(this.finish(ctx, { pipeline, client }, ends[0]));
       };
     });
   }
 
-  private finish(ctx: Context, pipeline: PipelineInstance, end: FlowEnd | undefined): Verdict {
+  private finish(ctx: Context, { pipeline, client }: Run, end: FlowEnd | undefined): Verdict {
+    if (ctx.packet?.type === 'Connect' && ctx.packet.username !== '') client.username = ctx.packet.username;
     const status = end === 'passed' || end === 'ended' ? statusOf(ctx) : 500;
     discard(ctx.close(ctx.aborted)?.body ?? null, () => {
       ctx.runDoneHooks();

@@ -4,7 +4,7 @@
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { Context } from '#proxy/pipeline/context.ts';
-import type { Packet } from '#proxy/pipeline/packet.ts';
+import { escapedForHeader, type Packet } from '#proxy/pipeline/packet.ts';
 import type { Client, CloseReason, Publication } from './broker-types.ts';
 import { tokenOf } from './wire/token.ts';
 
@@ -48,7 +48,7 @@ function inform(): void {}
 function headersOf({ clientId, username, peer }: Client, facts: PacketFacts): HeaderList {
   const headers = new HeaderList();
   const add = (name: string, value: string | undefined): void => {
-    if (value !== undefined) headers.append(name, escape(value));
+    if (value !== undefined) headers.append(name, escapedForHeader(value));
   };
   add('X-MQTT-Client-Id', clientId);
   add('X-MQTT-Username', username);
@@ -68,11 +68,6 @@ function headersOf({ clientId, username, peer }: Client, facts: PacketFacts): He
   add('X-MQTT-Correlation-Data', correlationData?.toString('base64'));
   headers.append('Content-Type', /^[!-~][ -~]{0,254}$/.test(contentType) ? contentType : 'application/octet-stream');
   return headers;
-}
-
-/** MQTT allows texts that would break a header, or that HTTP would trim. */
-function escape(text: string): string {
-  return text.replace(/[^!-$&-~]+/g, (part) => encodeURIComponent(part.toWellFormed()));
 }
 
 function authorization(username: string | undefined, password: Buffer = Buffer.alloc(0)): string | undefined {

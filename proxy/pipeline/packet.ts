@@ -1,10 +1,12 @@
 // An MQTT packet as filters see it. It comes from the broker, so neither an HTTP client nor a header can forge it.
 
+import type { HeaderList } from '#proxy/exchange/headers.ts';
+
 export interface Packet {
   readonly type: 'Connect' | 'Publish' | 'Subscribe' | 'Unsubscribe' | 'Disconnect';
   readonly clientId: string;
-  /** Empty if the client has sent none. */
-  readonly username: string;
+  /** Empty if the client has sent none. Only renameUser() changes it. */
+  username: string;
   /** Only for Connect. */
   readonly password: Buffer | undefined;
   /** The topic of a message, the filter of a subscription without `$share/group/`, or for Connect the will's topic. */
@@ -19,4 +21,21 @@ export function packetOf({ packet }: { readonly packet: Packet | null }): Packet
   if (packet === null)
     throw new Error('it only works on MQTT packets; use its pipeline in the `rules` of an MQTTProxy');
   return packet;
+}
+
+/** Gives a client that connects the name of its account, for the rest of this flow and for its connection. */
+export function renameUser(
+  { packet, data }: { readonly packet: Packet | null; readonly data: Record<string, unknown> },
+  headers: HeaderList,
+  username: string,
+): void {
+  if (packet?.type !== 'Connect') return;
+  packet.username = username;
+  data['mqtt'] = Object.assign({}, data['mqtt'], { username });
+  headers.set('X-MQTT-Username', escapedForHeader(username));
+}
+
+/** MQTT allows texts that would break a header, or that HTTP would trim. */
+export function escapedForHeader(text: string): string {
+  return text.replace(/[^!-$&-~]+/g, (part) => encodeURIComponent(part.toWellFormed()));
 }

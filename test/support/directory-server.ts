@@ -29,9 +29,11 @@ export function installSlapd(): { readonly folder: string } | { readonly reason:
   }
 }
 
+/** `more` has lines for the global part of slapd.conf, and entries in LDIF. */
 export async function startDirectory(
   folder: string,
   passwords: Readonly<Record<string, string>>,
+  more: { readonly settings?: readonly string[]; readonly entries?: readonly string[] } = {},
 ): Promise<DirectoryServer> {
   const data = mkdtempSync(path.join(tmpdir(), 'slapd-'));
   const authority = testAuthority('directory');
@@ -56,6 +58,7 @@ export async function startDirectory(
       `TLSCACertificateFile ${file('ca.pem', authority.ca)}`,
       `TLSCertificateFile ${file('cert.pem', own.certificate)}`,
       `TLSCertificateKeyFile ${file('key.pem', own.key)}`,
+      ...(more.settings ?? []),
       'database mdb',
       'suffix "dc=test"',
       `directory ${data}`,
@@ -69,7 +72,7 @@ export async function startDirectory(
   });
   const top = 'dn: dc=test\nobjectClass: domain\ndc: test';
   const group = 'dn: ou=people,dc=test\nobjectClass: organizationalUnit\nou: people';
-  const entries = file('entries.ldif', `${[top, group, ...people].join('\n\n')}\n`);
+  const entries = file('entries.ldif', `${[top, group, ...people, ...(more.entries ?? [])].join('\n\n')}\n`);
   const slapd = path.join(folder, 'slapd');
   execFileSync(slapd, ['-Tadd', '-f', configuration, '-l', entries], { stdio: ['ignore', 'ignore', 'pipe'] });
 

@@ -291,6 +291,14 @@ function sessions(start: Start): void {
     expect([first.ended, (await open('c', owner)).session.present]).toEqual([undefined, true]);
   });
 
+  it('resumes a session that is stored under the name that its user has logged in with', async () => {
+    const { open, leave } = await start();
+    await leave(await open('c', { username: 'ADA' }), 'c');
+    await expect(open('c', { username: 'eve', alias: 'EVE', sparesOthers: true })).rejects.toThrow('ofAnotherUser');
+    expect((await open('c', { username: 'ada', alias: 'ADA', sparesOthers: true })).session.present).toBe(true);
+    expect((await open('c', { username: 'ada', sparesOthers: true })).session.present).toBe(true);
+  });
+
   it('lists sessions in pages, and ends them', async () => {
     const { store, open, leave, publish } = await start();
     const lamp = await open('lamp-2', { username: 'u', address: '192.0.2.1' });

@@ -3,10 +3,11 @@
 
 import { isUtf8 } from 'node:buffer';
 import { hash, randomBytes } from 'node:crypto';
-import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
+import { renameUser } from '#proxy/pipeline/packet.ts';
 import type { BasicAuthSpec } from './basic-auth-schema.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
-import { type PasswordSource, passwordSource } from './password-source.ts';
+import { type PasswordSource, passwordSource, type PasswordVerdict } from './password-source.ts';
 import { type Check, Refusal, unavailable } from './refusals.ts';
 import { Verdicts } from './verdicts.ts';
 
@@ -18,7 +19,7 @@ export class BasicAuthCheck implements Check {
   private readonly missing: Refusal;
   private readonly wrong: Refusal;
   private readonly busy: Refusal;
-  private readonly verdicts = new Verdicts();
+  private readonly verdicts = new Verdicts<PasswordVerdict>();
   private readonly salt = randomBytes(16).toString('latin1');
 
   constructor(spec: BasicAuthSpec, scope: FilterScope) {
@@ -31,7 +32,7 @@ export class BasicAuthCheck implements Check {
     this.busy = unavailable(scope, `the password cannot be checked: ${cause}`);
   }
 
-  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {
     const credentials = credentialsOf(request.headers, 'basic');
     if (credentials === null) return this.missing;
     const bytes = Buffer.from(credentials, 'base64');
@@ -39,17 +40,27 @@ export class BasicAuthCheck implements Check {
     if (colon === -1 || bytes.length > longest || !isUtf8(bytes)) return this.wrong;
     const user = bytes.toString('utf8', 0, colon);
     const judged = this.source(user, bytes.toString('utf8', colon + 1));
-    if (typeof judged === 'boolean') return this.verdict(request, user, judged);
+    if (typeof judged === 'boolean') return judged ? this.admit(request, user) : this.wrong;
+    const decide = (verdict: PasswordVerdict | null): Refusal | null => {
+      if (verdict === null) return this.busy;
+      const { isGood, name = user } = verdict;
+      // A colon would end the name in Authorization.
+      const refusal = isGood && !name.includes(':') ? this.admit(request, name) : this.wrong;
+      if (refusal !== null || name === user) return refusal;
+      // Templates, limits and servers also take the name from here.
+      const renamed = Buffer.concat([Buffer.from(name), bytes.subarray(colon)]);
+      request.headers.set('Authorization', `Basic ${renamed.toString('base64')}`);
+      renameUser(ctx, request.headers, name);
+      return null;
+    };
     const digest = hash('sha256', this.salt + bytes.toString('latin1'), 'base64');
     const known = this.verdicts.known(digest);
-    if (known !== undefined) return this.verdict(request, user, known.isGood);
-    return this.verdicts.find(digest, judged).then((verdict) => this.verdict(request, user, verdict?.isGood ?? null));
+    return known === undefined ? this.verdicts.find(digest, judged).then(decide) : decide(known);
   }
 
-  private verdict({ headers }: PipelineRequest, user: string, isValid: boolean | null): Refusal | null {
+  private admit({ headers }: PipelineRequest, user: string): Refusal | null {
     const name = headerValueOf(user);
-    if (isValid === null) return this.busy;
-    if (!isValid || name === null) return this.wrong;
+    if (name === null) return this.wrong;
     headers.set('X-AUTH-USER', name);
     return null;
   }

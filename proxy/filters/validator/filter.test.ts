@@ -374,6 +374,7 @@ describe('Validator', () => {
     [{ basicAuth: { mode: 'LDAP' } }, 'set `ldap`'],
     [{ basicAuth: { mode: 'LDAP', users: 'a:1' } }, '`users` is for `mode: FILE`, and the mode is LDAP'],
     [ldap({ useSSL: true, skipTLS: true }), 'remove `skipTLS`'],
+    [ldap({ search: { bindDN: 'cn=a' } }), 'only one of `bindDN` and `bindPassword`'],
     [ldap({ certBase64: 'YQ==' }), 'set both'],
     [ldap({ rootCertBase64: 'YQ==' }), '`rootCertBase64` is not a certificate in PEM'],
     [{ basicAuth: { users: 'a:1', userFile: 'b' } }, 'exclude each other'],
@@ -390,6 +391,9 @@ describe('Validator', () => {
     { jwt: { algorithm: 'none', secret: '00' } },
     { jwt: { algorithm: 'HS256', secret: 'no hex' } },
     { basicAuth: { users: 'a:1', realm: 'a"b' } },
+    ...['a=b', '(a=b', '(a=b)(c=d)', '(&)', '(a=\\z)', '(uid=%s)', '(&(a=b)(uid={0}))'].map((filter) =>
+      ldap({ search: { filter } }),
+    ),
   ])('does not take %j', (spec) => {
     expect(validator.schema.spec.safeParse(spec).success).toBe(false);
   });

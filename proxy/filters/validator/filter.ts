@@ -24,7 +24,7 @@ export const validator = defineFilter({
 
     function judge(ctx: RequestContext, request: PipelineRequest, first: number): string | Promise<string> {
       for (let i = first; i < checks.length; i++) {
-        const verdict = (checks[i] as Check).check(request);
+        const verdict = (checks[i] as Check).check(request, ctx);
         if (verdict instanceof Promise) {
           return verdict.then((late) => {
             if (ctx.aborted !== null) return '';

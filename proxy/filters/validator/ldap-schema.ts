@@ -3,8 +3,43 @@
 import { z } from 'zod';
 import { authorityFault, readKeyPair } from '#proxy/primitives/crypto/key-pair.ts';
 import { durationField } from '#proxy/primitives/duration.ts';
-import { base64Field, flag, integer, requiredText } from '#proxy/primitives/fields.ts';
+import { base64Field, flag, integer, list, requiredText } from '#proxy/primitives/fields.ts';
 import { sourced } from '#proxy/primitives/sourced-text.ts';
+
+const attribute = (description: string): z.ZodString =>
+  requiredText(description, 128).refine((name) => /^[a-z][\w.;-]*$/i.test(name), {
+    error: 'an attribute, such as `uid` or `cn`',
+  });
+
+const searchSchema = z.strictObject({
+  bindDN: requiredText(
+    'Account that searches, as a DN or, in Active Directory, as `name@domain`. Default: an anonymous search.',
+  ).optional(),
+  bindPassword: sourced(requiredText('Password of that account.').meta({ secret: true })).optional(),
+  filter: requiredText('LDAP filter that the entry must also match, such as `(objectClass=person)`.', 4096)
+    .refine(isFilter, {
+      error: 'an LDAP filter in parentheses and without a placeholder for the name, such as `(objectClass=person)`',
+    })
+    .meta({ protects: true })
+    .optional(),
+  otherAttributes: list(
+    attribute('Attribute.'),
+    8,
+    'Attributes besides `uid` whose values users may log in with, such as `mail` or `userPrincipalName`.',
+  ).optional(),
+});
+
+/** The grammar of RFC 4515, without the placeholders that other programs have for the user name. */
+function isFilter(text: string): boolean {
+  if (/[\0\n]|=(?:%[su]|\{0\}|\{\{?\w+\}\}?)\)/.test(text)) return false;
+  let rest = text.replace(/\([\w.;:-]+[~<>]?=(?:[^()\\]|\\[\da-f]{2})*\)/gi, '\0');
+  for (let before = ''; rest !== before;) {
+    before = rest;
+    // oxlint-disable-next-line no-control-regex -- NUL stands for a filter that has been read
+    rest = rest.replace(/\((?:[&|]\0+|!\0)\)/g, '\0');
+  }
+  return rest === '\0';
+}
 
 export const ldapSchema = z.strictObject({
   host: requiredText('Host name or address.', 253)
@@ -12,9 +47,13 @@ export const ldapSchema = z.strictObject({
     .meta({ server: true }),
   port: integer('Port, usually 389, or 636 with `useSSL`.', 1, 65_535),
   baseDN: requiredText('Entry that contains the users, such as `ou=people,dc=example,dc=com`.'),
-  uid: requiredText('Attribute that user entries are named by.', 128)
-    .refine((name) => /^[a-z][\w.;-]*$/i.test(name), { error: 'an attribute, such as `uid` or `cn`' })
-    .default('uid'),
+  uid: attribute('Attribute with the user name. Without `search`, user entries must be named by it.').default('uid'),
+  search: searchSchema
+    .meta({
+      description: 'Searches the entry of the user at any depth under `baseDN`, and then logs in as that entry.',
+      protects: true,
+    })
+    .optional(),
   useSSL: flag('Uses TLS from the start (`ldaps`). Otherwise the connection switches to TLS (StartTLS).').default(
     false,
   ),
@@ -63,6 +102,9 @@ export function certificateFault({
 export function checkLdap(spec: LdapSpec, path: string): [string, string][] {
   if (spec.useSSL && spec.skipTLS) {
     return [[path, '`useSSL` and `skipTLS` exclude each other; remove `skipTLS`']];
+  }
+  if ((spec.search?.bindDN === undefined) !== (spec.search?.bindPassword === undefined)) {
+    return [[`${path}.search`, 'only one of `bindDN` and `bindPassword` is set; set both']];
   }
   const { certBase64 = '', keyBase64 = '', rootCertBase64 = '' } = spec;
   const isInline = typeof certBase64 === 'string' && typeof keyBase64 === 'string';

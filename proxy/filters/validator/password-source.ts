@@ -13,8 +13,13 @@ import { Directory } from './directory.ts';
 import { usersInData } from './user-lists.ts';
 import type { Verdict } from './verdicts.ts';
 
+export interface PasswordVerdict extends Verdict {
+  /** The name of the account, if the source accepts several spellings of it. */
+  readonly name?: string;
+}
+
 /** Returns the result, or a function that looks it up and resolves to null if that fails. */
-export type PasswordSource = (user: string, password: string) => boolean | (() => Promise<Verdict | null>);
+export type PasswordSource = (user: string, password: string) => boolean | (() => Promise<PasswordVerdict | null>);
 
 /** Throws when the users cannot be read. */
 export function passwordSource(spec: BasicAuthSpec, scope: FilterScope): PasswordSource {
@@ -24,8 +29,10 @@ export function passwordSource(spec: BasicAuthSpec, scope: FilterScope): Passwor
   const directory = new Directory(ldap, scope);
   const cacheMs = durationMs(ldap.cacheDuration);
   return (user, password) => async () => {
-    const isGood = await directory.isPassword(user, password);
-    return isGood === null ? null : { isGood, until: Date.now() + cacheMs };
+    const name = await directory.logIn(user, password);
+    if (name === null) return null;
+    const until = Date.now() + cacheMs;
+    return name === false ? { isGood: false, until } : { isGood: true, until, name };
   };
 }
 

@@ -8,7 +8,7 @@ import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeli
 
 /** One thing that a request must have. Null = it has it. */
 export interface Check {
-  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null>;
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null>;
 }
 
 type Field = readonly [name: string, value: string];

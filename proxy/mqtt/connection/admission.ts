@@ -79,7 +79,7 @@ export async function admit(
   ) {
     return settle(refused('quotaExceeded', 'The broker has reached its limit of connections.'));
   }
-  const request = openRequest(broker, connect, client);
+  const request = { ...openRequest(broker, connect, client), ...(client.username !== username && { alias: username }) };
   let outcome: Admitted | Refused;
   broker.opening++;
   try {

@@ -93,7 +93,12 @@ class RedisStore implements Store {
     try {
       result = await link.run(
         'open',
-        { ...wish, sparesOthers: request.sparesOthers, will: will && { ...will, message: undefined } },
+        {
+          ...wish,
+          alias: request.alias,
+          sparesOthers: request.sparesOthers,
+          will: will && { ...will, message: undefined },
+        },
         will && encodeMessage(will.message),
       );
     } finally {

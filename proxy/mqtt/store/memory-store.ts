@@ -75,7 +75,8 @@ export class MemoryStore implements Store {
     const { clientId, username, commonName, address, will, receiveMaximum } = request;
     const client = { clientId, username, commonName, address };
     const old = this.#sessions.get(clientId);
-    const isOwner = old?.client.username === username && old?.client.commonName === commonName;
+    const isUser = old?.client.username === username || old?.client.username === (request.alias ?? username);
+    const isOwner = isUser && old?.client.commonName === commonName;
     if (old && !isOwner && request.sparesOthers === true) return 'ofAnotherUser';
     const bytes = clientBytes(client) + willBytes(will);
     const growth = bytes - (old ? clientBytes(old.client) + willBytes(old.will) : 0);

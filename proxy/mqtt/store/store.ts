@@ -82,6 +82,8 @@ export interface Receiver {
 export interface OpenRequest {
   readonly clientId: string;
   readonly username?: string | undefined;
+  /** The name that the user has logged in with, if it is another. A session that is stored under it is theirs too. */
+  readonly alias?: string | undefined;
   /** From the client's verified certificate. */
   readonly commonName?: string | undefined;
   /** The client's address, for lists of sessions. */

@@ -109,7 +109,8 @@ end
 
 local function open(wish)
   local id, previous = wish.clientId, sessionOf(wish.clientId)
-  local isOwner = previous and previous.username == wish.username and previous.commonName == wish.commonName
+  local isUser = previous and (previous.username == wish.username or previous.username == (wish.alias or wish.username))
+  local isOwner = isUser and previous.commonName == wish.commonName
   if wish.sparesOthers and previous and not isOwner and (previous.node or previous.expiresAt > now) then
     return 'ofAnotherUser'
   end
