@@ -107,9 +107,11 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     rooms: ['proxy/filters/oidc-adaptor', 'proxy/jwt', 'proxy/pipeline', 'proxy/primitives'],
     packages: ['openid-client'],
   },
-  'proxy/filters/opa-filter/policy.ts': {
-    rooms: ['proxy/filters/opa-filter', 'proxy/wasm'],
-    packages: ['@open-policy-agent/opa-wasm'],
+  'proxy/filters/opa-filter/policy.ts': { rooms: ['proxy/filters/opa-filter', 'proxy/wasm'] },
+  'proxy/filters/opa-filter/instance.ts': { rooms: ['proxy/filters/opa-filter', 'proxy/template', 'proxy/wasm'] },
+  'proxy/filters/opa-filter/yaml-reader.ts': {
+    rooms: ['proxy/filters/opa-filter', 'proxy/template'],
+    packages: ['js-yaml'],
   },
   'proxy/filters/wasm-host': {
     rooms: [

@@ -7,6 +7,7 @@ import { withRequestBody } from '#proxy/pipeline/later.ts';
 import { inputReader } from './input.ts';
 import { loadPolicy, reasonOf } from './policy.ts';
 import { opaFilterSchema } from './schema.ts';
+import { validText } from './values.ts';
 
 export const opaFilter = defineFilter({
   schema: opaFilterSchema,
@@ -52,7 +53,7 @@ export const opaFilter = defineFilter({
       handle(ctx) {
         if (!spec.readBody || ctx.request === null) return judge(ctx, '');
         return withRequestBody(ctx, (error, data) => {
-          if (error === null) return judge(ctx, data.toString());
+          if (error === null) return judge(ctx, validText(data));
           reject(ctx, rejection(scope, error.status, error.message));
           return 'opaDenied';
         });

@@ -1,45 +1,119 @@
-// Built-in functions of Rego that a compiled policy expects from its host. As in OPA, a call with wrong arguments is
-// undefined. Their cost is linear in the size of the arguments, which the policy pays for in steps.
+// Built-in functions of Rego that a compiled policy expects from its host. Each answers as OPA's own does in Go, or throws.
+// It returns undefined only where OPA does, because an undefined call skips its rule, and that may be a rule that denies.
+// Their cost is linear in the size of arguments and result, which the policy pays for in steps.
 
-import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { createHmac, hash, timingSafeEqual } from 'node:crypto';
+import { bytesOfText, textOfBytes } from '#proxy/template/bytes.ts';
+import { sprintf } from '#proxy/template/format.ts';
+import { beginRun } from '#proxy/template/limits.ts';
+import { quote } from '#proxy/template/quote.ts';
+import { JsonNumber } from '#proxy/template/values.ts';
+import { queryBytes } from './input.ts';
+import { isInteger, parseValue, printValue, Unsupported, validText, type Value } from './values.ts';
+import { readYaml } from './yaml-reader.ts';
+import { writeYaml } from './yaml-writer.ts';
 
-type RegoFunction = (...args: unknown[]) => unknown;
+/** `now` is in milliseconds since 1970. */
+type RegoFunction = (args: readonly Value[], now: number) => Value | undefined;
 
-export const hostFunctions: Readonly<Record<string, RegoFunction>> = {
-  'crypto.sha256': ofStrings((text) => createHash('sha256').update(text).digest('hex')),
-  'io.jwt.decode': ofStrings(decodeToken),
-  'io.jwt.verify_hs256': ofStrings(verifyToken),
-  'time.now_ns': () => Date.now() * 1e6,
-  'urlquery.decode': ofStrings((text) => decodeURIComponent(text.replaceAll('+', ' '))),
-};
+export const hostFunctions: ReadonlyMap<string, RegoFunction> = new Map<string, RegoFunction>([
+  ['crypto.sha256', ofStrings((text) => hash('sha256', bytesOfText(text)))],
+  ['io.jwt.decode', ofStrings(decodeToken)],
+  ['io.jwt.verify_hs256', ofStrings(verifyToken)],
+  // Only early versions of OPA leave this one to the host.
+  ['json.is_valid', ([text]) => typeof text === 'string' && isJson(text)],
+  [
+    'sprintf',
+    ([text, values]) => (typeof text === 'string' && Array.isArray(values) ? format(text, values) : undefined),
+  ],
+  ['time.now_ns', (_, now) => new JsonNumber(`${now}000000`)],
+  ['urlquery.decode', ofStrings(decodeQuery)],
+  ['yaml.is_valid', ([text]) => typeof text === 'string' && readYaml(text) !== undefined],
+  ['yaml.marshal', ([value = null]) => writeYaml(value)],
+  ['yaml.unmarshal', ofStrings(readYaml)],
+]);
 
-function ofStrings(call: (...args: string[]) => unknown): RegoFunction {
-  return (...args) => {
-    try {
-      return args.every((arg) => typeof arg === 'string') ? call(...args) : undefined;
-    } catch (error) {
-      if (error instanceof SyntaxError || error instanceof URIError) return undefined;
-      throw error;
-    }
-  };
+function ofStrings(call: (...args: string[]) => Value | undefined): RegoFunction {
+  return (args) => (args.every((arg) => typeof arg === 'string') ? call(...args) : undefined);
 }
 
-function decodeToken(token: string): unknown {
-  const [header, payload, signature] = partsOf(token);
-  const objects = [header, payload].map((part): unknown => JSON.parse(Buffer.from(part, 'base64url').toString()));
-  if (objects.some((value) => typeof value !== 'object' || value === null || Array.isArray(value))) return undefined;
-  return [...objects, Buffer.from(signature, 'base64url').toString('hex')];
+function decodeQuery(text: string): string | undefined {
+  return /%(?![\da-f]{2})/i.test(text) ? undefined : textOfBytes(queryBytes(bytesOfText(text).toString('latin1')));
 }
 
-function verifyToken(token: string, secret: string): boolean {
-  const [header, payload, signature] = partsOf(token);
-  const expected = createHmac('sha256', secret).update(`${header}.${payload}`).digest();
-  const given = Buffer.from(signature, 'base64url');
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch (error) {
+    if (error instanceof SyntaxError) return false;
+    throw error;
+  }
+}
+
+function decodeToken(token: string): Value | undefined {
+  const parts = token.split('.', 4);
+  if (parts.length !== 3) return undefined;
+  const [head, payload, signature] = parts.map(decodeBase64Url);
+  const header = head && objectIn(head);
+  if (header === undefined || header.has('enc') || payload === undefined) return undefined;
+  const type = header.has('cty') ? header.get('cty') : '';
+  if (typeof type !== 'string') throw new Unsupported('`io.jwt.decode` got a token whose `cty` is not a string');
+  if (type === 'JWT') return decodeToken(textOfBytes(payload).replace(/^["']+|(?<!["'])["']+$/g, ''));
+  const claims = objectIn(payload);
+  return claims && signature && [header, claims, signature.toString('hex')];
+}
+
+function objectIn(bytes: Buffer): Map<Value, Value> | undefined {
+  const text = validText(bytes);
+  // OPA stops reading at a `null` after the value.
+  if (!isJson(text) && /\}\s*null/.test(text)) throw new Unsupported('`io.jwt.decode` got text after a JSON object');
+  const value = isJson(text) ? parseValue(text) : null;
+  return value instanceof Map ? value : undefined;
+}
+
+function verifyToken(token: string, secret: string): boolean | undefined {
+  const parts = token.split('.', 4);
+  const given = parts.length === 3 ? decodeBase64Url(parts.pop() ?? '') : undefined;
+  if (given === undefined) return undefined;
+  const expected = createHmac('sha256', bytesOfText(secret))
+    .update(bytesOfText(parts.join('.')))
+    .digest();
   return given.length === expected.length && timingSafeEqual(given, expected);
 }
 
-function partsOf(token: string): [header: string, payload: string, signature: string] {
-  const [, header, payload = '', signature = ''] = /^([\w-]*=*)\.([\w-]*=*)\.([\w-]*=*)$/.exec(token) ?? [];
-  if (header === undefined) throw new SyntaxError('not a JSON Web Token');
-  return [header, payload, signature];
+/** OPA adds missing padding, and then Go skips line breaks. */
+function decodeBase64Url(text: string): Buffer | undefined {
+  if (!text.endsWith('=') && text.length % 4 === 1) return undefined;
+  const padded = text.endsWith('=') ? text : text.padEnd(Math.ceil(text.length / 4) * 4, '=');
+  const plain = padded.replace(/[\r\n]/g, '');
+  return plain.length % 4 === 0 && /^[\w-]*={0,2}$/.test(plain) ? Buffer.from(plain, 'base64url') : undefined;
+}
+
+const noHost = { now: Date.now, random: Math.random, log: (): void => {} };
+
+function format(text: string, values: readonly Value[]): string {
+  // The limits of templates bound the length of the result.
+  beginRun(noHost);
+  const verbs = (text.match(/%[^a-z%]*[a-z%]?/gi) ?? []).filter((verb) => verb !== '%%');
+  const isInOrder = verbs.every((verb) => /^%[-+# \d.]*[a-z]$/i.test(verb));
+  const args = values.map((value, i) => {
+    if (value instanceof JsonNumber) return goNumber(value, isInOrder ? verbs[i] : undefined);
+    return typeof value === 'string' ? value : printValue(value, quote);
+  });
+  // Bytes of two arguments can form one character.
+  return textOfBytes(bytesOfText(sprintf(text, args)));
+}
+
+/** Integers beyond 64 bits are a `big.Int`, which only the usual verbs print like an `int`. */
+function goNumber(number: JsonNumber, verb = ''): bigint | number | string {
+  const { text } = number;
+  if (/[.e]/i.test(text)) return Number.isFinite(Number(text)) ? Number(text) : text;
+  if (verb === '%s' && isInteger(number) && !isInt64(text)) return text;
+  if (isInteger(number) && (isInt64(text) || /^%[-0]?\d*[bdovxX]$/.test(verb))) return BigInt(text);
+  throw new Unsupported('`sprintf` cannot print an integer of more than 64 bits in this format; use `%d`');
+}
+
+function isInt64(digits: string): boolean {
+  return BigInt.asIntN(64, BigInt(digits)) === BigInt(digits);
 }

@@ -1,8 +1,9 @@
 // What a policy knows of a request, as `input.request`.
 
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
+import { decodedPathOf, escapeAt } from '#proxy/primitives/decoded-path.ts';
 import { rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { validText } from './values.ts';
 
 type ReadInput = (request: PipelineRequest, realIP: string, body: string) => object;
 
@@ -19,14 +20,14 @@ export function inputReader(included: string): ReadInput {
     const query = rawQueryOf(target).slice(1);
     const shown: Record<string, string> = {};
     for (const header of names) {
-      if (headers.has(header.name)) shown[header.shown] = headers.getAll(header.name).join(', ');
+      if (headers.has(header.name)) shown[header.shown] = textOf(headers.getAll(header.name).join(', '));
     }
     return {
       request: {
         method,
         path,
         path_parts: path.replace(/^\/+|\/+$/g, '').split('/'),
-        raw_query: query,
+        raw_query: textOf(query),
         query: query === '' ? {} : valuesOf(query),
         headers: shown,
         scheme,
@@ -37,12 +38,34 @@ export function inputReader(included: string): ReadInput {
   };
 }
 
+/** `bytes` has one character for each byte, as the head of a request does. */
+function textOf(bytes: string): string {
+  return /[\x80-\xff]/.test(bytes) ? validText(Buffer.from(bytes, 'latin1')) : bytes;
+}
+
+/** Go drops a parameter with `;` or an invalid escape. Servers may read it, so the policy gets to see it. */
 function valuesOf(query: string): Record<string, string[]> {
   const values = new Map<string, string[]>();
-  for (const [name, value] of new URLSearchParams(query)) {
+  const decode = (part: string): string => (/[%+]/.test(part) ? validText(queryBytes(part)) : textOf(part));
+  for (const pair of query.split('&')) {
+    if (pair === '') continue;
+    const equals = pair.includes('=') ? pair.indexOf('=') : pair.length;
+    const [name, value] = [decode(pair.slice(0, equals)), decode(pair.slice(equals + 1))];
     const known = values.get(name);
     if (known === undefined) values.set(name, [value]);
     else known.push(value);
   }
   return Object.fromEntries(values);
+}
+
+/** Decodes `+` and valid escapes. `raw` has one character for each byte. */
+export function queryBytes(raw: string): Buffer {
+  const bytes = Buffer.allocUnsafe(raw.length);
+  let length = 0;
+  for (let i = 0; i < raw.length; i++) {
+    const escape = escapeAt(raw, i);
+    bytes[length++] = escape >= 0 ? escape : raw[i] === '+' ? 0x20 : raw.charCodeAt(i);
+    if (escape >= 0) i += 2;
+  }
+  return bytes.subarray(0, length);
 }

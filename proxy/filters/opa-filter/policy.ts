@@ -1,27 +1,12 @@
-// Evaluates a compiled policy with `@open-policy-agent/opa-wasm`, which is loaded on first use. The module may come from a
-// tenant, so its steps and its memory are limited.
+// Evaluates a compiled policy. The module may come from a tenant, so its steps and its memory are limited.
 
-import type { LoadedPolicy } from '@open-policy-agent/opa-wasm';
-import { fuelName, ModuleError, withFuel } from '#proxy/wasm/fuel.ts';
+import { ModuleError, withFuel } from '#proxy/wasm/fuel.ts';
 import { BundleError, readBundle } from './bundle.ts';
 import { hostFunctions } from './functions.ts';
+import { engine, fuel, PolicyInstance } from './instance.ts';
+import { printValue, Unsupported, type Value } from './values.ts';
 
 const entrypoint = 'http/allow';
-/** In pages of 64 KiB. The library starts with five. */
-const memory = { initial: 5, maximum: 1024 };
-/** Steps of a decision: a small policy takes a thousand, and five million take some 50 ms. */
-const fuel = 5_000_000;
-/** More for each byte that the policy has to read. */
-const fuelPerByte = 20;
-/** Functions of Rego that WebAssembly lacks and the library has. Its `regex.split` can take forever on some texts. */
-const offered: ReadonlySet<string> = new Set([
-  'json.is_valid',
-  'sprintf',
-  'yaml.is_valid',
-  'yaml.marshal',
-  'yaml.unmarshal',
-  ...Object.keys(hostFunctions),
-]);
 
 /** What `data.http.allow` is for that input; undefined when the policy does not define it. Throws when it fails. */
 export type Policy = (input: object) => unknown;
@@ -29,46 +14,16 @@ export type Policy = (input: object) => unknown;
 /** Rejects with a BundleError when the bundle is not a usable policy. */
 export async function loadPolicy(bytes: Buffer): Promise<Policy> {
   const { module, data } = readBundle(bytes);
-  // The name of an export. Without it the library would complain on the console.
+  // The name of an export.
   if (!module.includes('opa_wasm_abi_version')) {
     throw new BundleError('the WebAssembly module is not an OPA policy; build one with `opa build -t wasm`');
   }
-  // The types of the library lack its default export.
-  const { default: library } = (await import('@open-policy-agent/opa-wasm')) as unknown as {
-    readonly default: Library;
-  };
-  const encoder = new TextEncoder();
   try {
     const compiled = await engine.compile(withFuel(module, fuel));
-    for (const name of functionsOf(compiled)) {
-      if (!offered.has(name))
-        throw new BundleError(`the policy uses \`${name}\`, which is not supported; rewrite the rule without it`);
-    }
-    const open = (): LoadedPolicy => {
-      const opened = library.loadPolicySync(compiled, { ...memory }, hostFunctions);
-      if (data !== null) {
-        fill(opened, data.length);
-        opened.setData(new Uint8Array(data).buffer);
-      }
-      return opened;
-    };
-    let policy: LoadedPolicy | null = open();
-    const known = Object.keys(policy.entrypoints as object);
-    if (!known.includes(entrypoint)) {
-      throw new BundleError(
-        `the policy is compiled for ${known.join(', ')}; build it with \`-e ${entrypoint}\`, for package \`http\``,
-      );
-    }
-    return (input) => {
-      const text = encoder.encode(JSON.stringify(input));
-      const asked = policy ?? open();
-      // After a failure the memory of the instance is undefined, so it is replaced.
-      policy = null;
-      fill(asked, text.length);
-      const answers = asked.evaluate(text.buffer, entrypoint) as readonly { readonly result: unknown }[];
-      policy = asked;
-      return answers[0]?.result;
-    };
+    // `opa build` keeps the names of the functions that are used. A module without names may use any.
+    const usesRegex = module.includes('opa_regex_') || !module.includes('opa_json_parse_token');
+    const evaluator = new Evaluator(() => new PolicyInstance(compiled, data ?? Buffer.from('{}')), usesRegex);
+    return (input) => evaluator.decide(jsonOf(input));
   } catch (error) {
     if (error instanceof BundleError) throw error;
     const reason = error instanceof ModuleError ? error.message : `the policy cannot be loaded: ${reasonOf(error)}`;
@@ -76,40 +31,93 @@ export async function loadPolicy(bytes: Buffer): Promise<Policy> {
   }
 }
 
-/** The parts of WebAssembly that are used here, which Node's types lack. */
-interface Engine {
-  compile(module: Uint8Array): Promise<Module>;
-  readonly Instance: new (module: Module, imports: object) => { readonly exports: Exports };
-  readonly Memory: new (descriptor: typeof memory) => { readonly buffer: ArrayBuffer };
-}
-type Library = typeof import('@open-policy-agent/opa-wasm');
-type Module = Parameters<Library['loadPolicySync']>[0];
-type Exports = Readonly<Record<string, (...args: number[]) => number>>;
-
-const engine = (globalThis as unknown as { readonly WebAssembly: Engine }).WebAssembly;
-
-function fill({ wasmInstance }: LoadedPolicy, bytes: number): void {
-  const { exports } = wasmInstance as unknown as { readonly exports: Record<string, { value: number }> };
-  (exports[fuelName] as { value: number }).value = fuel + fuelPerByte * bytes;
+/** Paths have lone surrogates for bytes that are not UTF-8. OPA's input has U+FFFD there. */
+function jsonOf(input: object): Buffer {
+  const json = JSON.stringify(input);
+  if (!json.includes('\\ud')) return Buffer.from(json);
+  return Buffer.from(
+    JSON.stringify(input, (_, value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value)),
+  );
 }
 
-/** Names of the functions that the policy expects from its host. */
-function functionsOf(module: Module): string[] {
-  const ownMemory = new engine.Memory(memory);
-  const missing = (): never => {
-    throw new Error('it calls a host function during initialization');
-  };
-  const names = ['opa_abort', 'opa_println', ...[0, 1, 2, 3, 4].map((count) => `opa_builtin${count}`)];
-  const env = { memory: ownMemory, ...Object.fromEntries(names.map((name) => [name, missing])) };
-  const { exports } = new engine.Instance(module, { env });
-  const start = exports['opa_json_dump']?.(exports['builtins']?.() ?? 0) ?? 0;
-  const bytes = Buffer.from(ownMemory.buffer);
-  return Object.keys(JSON.parse(bytes.toString('utf8', start, bytes.indexOf(0, start))) as object);
+interface Run {
+  readonly input: Buffer;
+  /** Milliseconds since 1970. As in OPA, the time stands still during a decision. */
+  readonly now: number;
+  /** Whether a host function has returned bytes that are not UTF-8. */
+  hasInvalidBytes: boolean;
+  /** Whether the policy gets U+FFFD for them. */
+  readonly replacesBytes: boolean;
 }
 
-/** The library also throws texts and plain objects. */
+class Evaluator {
+  private readonly open: () => PolicyInstance;
+  private readonly usesRegex: boolean;
+  private idle: PolicyInstance | null;
+
+  constructor(open: () => PolicyInstance, usesRegex: boolean) {
+    this.open = open;
+    this.usesRegex = usesRegex;
+    this.idle = open();
+    const { functions, entrypoints } = this.idle;
+    const missing = [...functions.values()].find((name) => !hostFunctions.has(name));
+    if (missing !== undefined) {
+      throw new BundleError(`the policy uses \`${missing}\`, which is not supported; rewrite the rule without it`);
+    }
+    if (!entrypoints.has(entrypoint)) {
+      const known = [...entrypoints.keys()].join(', ');
+      throw new BundleError(
+        `the policy is compiled for ${known}; build it with \`-e ${entrypoint}\`, for package \`http\``,
+      );
+    }
+  }
+
+  /**
+   * Where Go needs characters, it reads a byte that is not UTF-8 as U+FFFD. In WebAssembly, functions such as `lower` abort
+   * instead, and regular expressions do not match it. Then the policy must allow the request with U+FFFD in its place.
+   */
+  decide(input: Buffer): unknown {
+    const run: Run = { input, now: Date.now(), hasInvalidBytes: false, replacesBytes: false };
+    try {
+      const decision = this.evaluate(run);
+      if (decision !== true || !run.hasInvalidBytes || !this.usesRegex) return decision;
+    } catch (error) {
+      if (!run.hasInvalidBytes || !/invalid unicode|illegal utf-8/.test(reasonOf(error))) throw error;
+    }
+    return this.evaluate({ ...run, replacesBytes: true });
+  }
+
+  private evaluate(run: Run): unknown {
+    const instance = this.idle ?? this.open();
+    // An instance that fails is not used again.
+    this.idle = null;
+    const failures: unknown[] = [];
+    const decision = instance.evaluate(entrypoint, run.input, (name, args) => {
+      try {
+        return failures.length === 0 ? callHost(name, args, run) : undefined;
+      } catch (error) {
+        // The policy runs to its end, so that a client cannot make each request cost a new instance.
+        failures.push(error);
+        return undefined;
+      }
+    });
+    this.idle = instance;
+    if (failures.length > 0) throw failures[0];
+    return decision;
+  }
+}
+
+function callHost(name: string, args: Value[], run: Run): Value | undefined {
+  if (run.replacesBytes && printValue(args, String).includes('\ufffd')) {
+    throw new Unsupported(`\`${name}\` cannot be given bytes that are not UTF-8 in this policy`);
+  }
+  const result = hostFunctions.get(name)?.(args, run.now);
+  if (typeof result !== 'string' || result.isWellFormed()) return result;
+  run.hasInvalidBytes = true;
+  return run.replacesBytes ? result.toWellFormed() : result;
+}
+
 export function reasonOf(error: unknown): string {
-  if (typeof error === 'string') return error;
   const { message } = (error ?? {}) as { readonly message?: unknown };
   if (message === 'unreachable') return 'it took too many steps or too much memory';
   return typeof message === 'string' ? message : 'unknown error';
