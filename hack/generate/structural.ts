@@ -155,17 +155,19 @@ function choice(node: Structural, options: readonly Structural[], path: string):
 
 function filterFields(path: string): Record<string, Structural> {
   const active = [...filterSchemas.values()].filter((schema) => schema.status !== 'planned');
-  const protecting = active.flatMap(({ spec }) => [...walkFields(spec)]).filter(({ meta }) => meta.protects);
-  const names = new Set(protecting.map((field) => field.path.slice(field.path.lastIndexOf('.') + 1)));
+  const protecting = (schemas: typeof active): Set<string> => {
+    const fields = schemas.flatMap(({ spec }) => [...walkFields(spec)]).filter(({ meta }) => meta.protects);
+    return new Set(fields.map((field) => field.path.slice(field.path.lastIndexOf('.') + 1)));
+  };
   // `memoryCache` of the Cache filter is stored as an unknown field, because the CRD has no room for it.
   const merged = active
     .filter(({ spec }) => !('memoryCache' in spec.shape))
     .map((schema) => {
       const { required: _required, ...all } = structuralSchema(schema.spec, `${path}<${schema.kind}>`);
-      return shallow(withoutRules(all), schema.forPackets === true ? 1 : filterLevels, names);
+      return shallow(withoutRules(all), schema.forPackets === true ? 1 : filterLevels, protecting([schema]));
     })
     .reduce((a, b) => merge(a, b));
-  return shallow(merged, filterLevels, names)['properties'] as Record<string, Structural>;
+  return shallow(merged, filterLevels, protecting(active))['properties'] as Record<string, Structural>;
 }
 
 /**

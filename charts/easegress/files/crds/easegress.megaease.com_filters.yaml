@@ -432,14 +432,6 @@ spec:
                               type: object
                               description: Condition on a string.
                               x-kubernetes-preserve-unknown-fields: true
-                          urls:
-                            maxItems: 64
-                            type: array
-                            items:
-                              type: object
-                              x-kubernetes-preserve-unknown-fields: true
-                            description: Conditions on method and path; one match is enough. If `headers` is set as well, both must match.
-                            x-kubernetes-list-type: atomic
                       circuitBreakerPolicy:
                         type: string
                         maxLength: 1024
@@ -461,19 +453,6 @@ spec:
                               type: string
                               maxLength: 8192
                               description: Value.
-                          match:
-                            type: object
-                            description: Conditions that a healthy response meets.
-                            x-kubernetes-preserve-unknown-fields: true
-                            properties:
-                              headers:
-                                maxItems: 64
-                                type: array
-                                items:
-                                  type: object
-                                  x-kubernetes-preserve-unknown-fields: true
-                                description: Headers that must all match.
-                                x-kubernetes-list-type: atomic
                           http:
                             type: object
                             description: Checks with a plain request. With `ws`, both must pass.
@@ -487,19 +466,6 @@ spec:
                                   type: string
                                   maxLength: 8192
                                   description: Value.
-                              match:
-                                type: object
-                                description: Conditions that a healthy response meets.
-                                x-kubernetes-preserve-unknown-fields: true
-                                properties:
-                                  headers:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                    description: Headers that must all match.
-                                    x-kubernetes-list-type: atomic
                           ws:
                             type: object
                             description: Checks with a WebSocket handshake.
@@ -513,19 +479,6 @@ spec:
                                   type: string
                                   maxLength: 8192
                                   description: Value.
-                              match:
-                                type: object
-                                description: Conditions that a healthy response meets.
-                                x-kubernetes-preserve-unknown-fields: true
-                                properties:
-                                  headers:
-                                    maxItems: 64
-                                    type: array
-                                    items:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                    description: Headers that must all match.
-                                    x-kubernetes-list-type: atomic
                       registries:
                         maxItems: 8
                         type: array
@@ -811,14 +764,6 @@ spec:
                               type: object
                               description: Condition on a string.
                               x-kubernetes-preserve-unknown-fields: true
-                          urls:
-                            maxItems: 64
-                            type: array
-                            items:
-                              type: object
-                              x-kubernetes-preserve-unknown-fields: true
-                            description: Conditions on method and path; one match is enough. If `headers` is set as well, both must match.
-                            x-kubernetes-list-type: atomic
                   description: Entries, tried in order; only the first match is applied.
                   x-kubernetes-list-type: atomic
                 percent:
@@ -1022,14 +967,6 @@ spec:
                             type: object
                             description: Condition on a string.
                             x-kubernetes-preserve-unknown-fields: true
-                        urls:
-                          maxItems: 64
-                          type: array
-                          items:
-                            type: object
-                            x-kubernetes-preserve-unknown-fields: true
-                          description: Conditions on method and path; one match is enough. If `headers` is set as well, both must match.
-                          x-kubernetes-list-type: atomic
                     timeout:
                       type: string
                       maxLength: 64
@@ -1084,19 +1021,6 @@ spec:
                             type: string
                             maxLength: 8192
                             description: Value.
-                        match:
-                          type: object
-                          description: Conditions that a healthy response meets.
-                          x-kubernetes-preserve-unknown-fields: true
-                          properties:
-                            headers:
-                              maxItems: 64
-                              type: array
-                              items:
-                                type: object
-                                x-kubernetes-preserve-unknown-fields: true
-                              description: Headers that must all match.
-                              x-kubernetes-list-type: atomic
                     outlierDetection:
                       type: object
                       description: Takes servers out of the pool for a while when their requests fail.
@@ -1437,11 +1361,6 @@ spec:
                       type: object
                       description: Names and constants of the signature scheme.
                       x-kubernetes-preserve-unknown-fields: true
-                      properties:
-                        signature:
-                          type: string
-                          maxLength: 1024
-                          description: Query parameter with the signature.
                     apiProvider:
                       type: string
                       description: 'Predefined signature scheme that replaces `literal`: `aws4` for Amazon Web Services.'
@@ -1588,11 +1507,6 @@ spec:
                   type: object
                   description: Keys in the data of the request, where later filters find the outcome.
                   x-kubernetes-preserve-unknown-fields: true
-                  properties:
-                    headers:
-                      type: string
-                      maxLength: 1024
-                      description: Key for the headers.
                 jwt:
                   type: object
                   description: Requires a valid JSON Web Token.
@@ -1745,13 +1659,15 @@ spec:
                       description: Directory that checks the passwords.
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
-                        serverName:
-                          type: string
-                          maxLength: 253
-                          description: 'Name in the server certificate. Default: `host`.'
-                        rootCertBase64:
-                          description: 'CAs for the server certificate as base64-encoded PEM. Default: the system''s CAs.'
+                        search:
+                          type: object
+                          description: Searches the entry of the user at any depth under `baseDN`, and then logs in as that entry.
                           x-kubernetes-preserve-unknown-fields: true
+                          properties:
+                            filter:
+                              type: string
+                              maxLength: 4096
+                              description: LDAP filter that the entry must also match, such as `(objectClass=person)`.
                 code:
                   description: 'The module: a path relative to the manifest, a URL, base64, or `valueFrom`. It may be compressed with gzip.'
                   x-kubernetes-preserve-unknown-fields: true
