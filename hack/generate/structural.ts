@@ -44,6 +44,7 @@ const dropped = new Set([
   'propertyNames',
   'secret',
   'protects',
+  'restricts',
   'server',
   'inactive',
   'inactiveValues',

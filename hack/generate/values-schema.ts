@@ -16,6 +16,7 @@ const foreign = [
   'default',
   'secret',
   'protects',
+  'restricts',
   'server',
   'inactive',
   'inactiveValues',

@@ -118,7 +118,7 @@ describe('an object of ours', () => {
   });
 
   it('is told once of each Pipeline that is not there yet', () => {
-    const rules = [{ paths: [{ backend: 'hello' }, { backend: 'helo' }, { backend: 'helo' }] }];
+    const rules = [{ paths: ['hello', 'helo', 'helo'].map((backend, index) => ({ path: `/${index}`, backend })) }];
     const pipeline = { ...known[0], namespace: 'team' } as RawObject;
     expect(ask({ object: server({ globalFilter: 'g', rules }) }, kitOf([pipeline])).warnings).toEqual([
       'spec.globalFilter: GlobalFilter team/g does not exist yet; all paths answer 503 until it does',
@@ -325,5 +325,43 @@ describe('a function', () => {
 
   it('of another class is not judged', () => {
     expect(ask({ object: inline('(', { className: 'other' }) })).toEqual({ errors: [], warnings: [] });
+  });
+});
+
+describe('a protection without effect', () => {
+  const stored = kitOf(
+    objectsFromYaml(`
+{ kind: Filter, metadata: { name: key, namespace: team }, spec: { kind: Validator, headers: { A: { values: [a] } } } }
+---
+{ kind: Pipeline, metadata: { name: guard, namespace: team }, spec: { filters: [{ name: k, filterRef: { name: key } }] } }
+`),
+  );
+  const filters = [
+    { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test' }] }] },
+    { name: 'key', filterRef: { name: 'key' } },
+  ];
+  const guarded = server({ rules: [{ paths: [{ backend: 'guard' }] }] });
+
+  it.each([
+    ['key never runs', objectOf('Pipeline', { filters, flow: [{ filter: 'proxy' }] })],
+    ['Validator key can only refuse', objectOf('Pipeline', { filters })],
+    ['Validator key can only refuse', objectOf('GlobalFilter', { afterPipeline: { filters: filters.slice(1) } })],
+    ['no filter in the flow of Pipeline team/guard responds', guarded],
+  ])('is admitted with one warning: %s', (text, object) => {
+    expect(ask({ object }, stored)).toEqual({ errors: [], warnings: [expect.stringContaining(text)] });
+  });
+
+  it('tells an untrusted caller nothing about stored objects', () => {
+    expect(ask({ object: guarded }, { ...stored, tellsNames: false })).toEqual({ errors: [], warnings: [] });
+  });
+
+  it('is denied as a new misspelt field, but does not block updates of an object that has it', () => {
+    const object = server({ rules: [{ hots: 'a.test' }] });
+    expect(ask({ object }).errors.map(({ reason }) => reason)).toEqual(['MisspeltRestriction']);
+    const updated = server({ rules: [{ hots: 'a.test' }], keepAlive: false });
+    expect(ask({ object: updated, oldObject: object })).toEqual({
+      errors: [],
+      warnings: [expect.stringContaining('did you mean `host`?')],
+    });
   });
 });

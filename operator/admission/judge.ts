@@ -14,6 +14,7 @@ import { isOfClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
 import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
+import { isIgnoredField } from '#operator/resources/inspect.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
 import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -23,6 +24,7 @@ import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import { jointWarnings } from './joint-warnings.ts';
 import { missingReferences } from './missing-references.ts';
 import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
 import { sizeFault } from './size.ts';
@@ -68,7 +70,8 @@ export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   const earlier = before === null ? [] : findingsOf(readObject(request, before), kit);
   const errors = newFindings(found.filter(denies), earlier.filter(denies));
   // Errors that an update may keep are still reported, as warnings.
-  const warnings = found.filter((one) => !errors.includes(one));
+  const joint = read.object !== null && kit.tellsNames ? jointWarnings(read.object, kit.find, kit.compiler) : [];
+  const warnings = [...found.filter((one) => !errors.includes(one)), ...newFindings(joint, found)];
   return { errors: errors.map(causeOf), warnings: [...warnings.map(warningOf), ...missing(read.object, kit)] };
 }
 
@@ -118,7 +121,7 @@ function readObject({ name, namespace }: AdmissionRequest, object: Mapping): Rea
   const [raw = null] = objects;
   const strays = findings.map((found): Diagnostic => {
     const { code, kind, message } = found;
-    const severity = code === 'UnknownField' ? 'warning' : 'error';
+    const severity = isIgnoredField(code) ? 'warning' : 'error';
     return { severity, code, object: { kind, namespace, name: known }, path: '', message };
   });
   return { object: raw, strays };
@@ -172,7 +175,7 @@ const notYet: ReadonlySet<DiagnosticCode> = new Set(['PortNotExposed', 'Unsuppor
  * because the author can still fix it.
  */
 function denies({ severity, code }: Diagnostic): boolean {
-  return (severity === 'error' && !notYet.has(code)) || code === 'UnknownField';
+  return (severity === 'error' && !notYet.has(code)) || isIgnoredField(code);
 }
 
 function missing(object: RawObject | null, { find, lostHosts, tellsNames }: JudgeKit): string[] {

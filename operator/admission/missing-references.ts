@@ -33,12 +33,14 @@ export function missingReferences(object: RawObject, find: Find): string[] {
   return told;
 }
 
-function references({ kind, spec }: RawObject): Iterable<Reference> {
+export function references({ kind, spec }: RawObject): Iterable<Reference> {
   switch (kind) {
     case 'HTTPServer':
       return ofServer(spec);
     case 'Pipeline':
       return ofPipeline(spec);
+    case 'GlobalFilter':
+      return ['beforePipeline', 'afterPipeline'].flatMap((side) => [...ofPipeline(spec[side], `spec.${side}`)]);
     case 'MQTTProxy':
       return ofBroker(spec);
     case 'Ingress':
@@ -77,9 +79,9 @@ function* ofBroker(spec: unknown): Generator<Reference> {
   }
 }
 
-function* ofPipeline(spec: unknown): Generator<Reference> {
+function* ofPipeline(spec: unknown, path = 'spec'): Generator<Reference> {
   for (const [i, filter] of entries(spec, 'filters')) {
-    const at = `spec.filters[${i}]`;
+    const at = `${path}.filters[${i}]`;
     const result = 'the pipeline answers 503';
     yield* named(field(filter, 'filterRef'), 'name', { kind: 'Filter', path: `${at}.filterRef.name`, result });
     yield* named(filter, 'function', { kind: 'FunctionSpec', path: `${at}.function`, result });

@@ -103,7 +103,7 @@ ${describeFlags(purgeSettings, { first: purgeSelectors })}`,
   ),
   validate: page(
     'validate [-f PATH …]',
-    'Lists all problems with the objects and their location. Exit code 1 if there are errors.\n',
+    'Lists all problems with the objects and their location. Exit code 1 if there are errors, or if a field that restricts\nis misspelt.\n',
     describeFlags(z.strictObject(commandFields), { first: [places] }),
   ),
   compile: page(

@@ -1,6 +1,6 @@
 // `easegress validate`: every finding about the objects, each with its place, and which of them are another gateway's, of
 // which nothing else is said. Of objects in Easegress's own form it also says what differs from there, and which work
-// unchanged. Exit code 1 when a finding is an error.
+// unchanged. Exit code 1 when a finding is an error, or a field that restricts is misspelt.
 
 import { commandFields, readArguments } from './arguments.ts';
 import { hasErrors, judge } from './judge.ts';
@@ -27,9 +27,11 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const easegress = fromEasegress(input, findings);
   const value = { objects: input.judged.size, errors, warnings, findings, notOurs, ...easegress };
   const notes = [...notOurs.map(noteOf), ...easegressNotes(easegress)];
+  const isMisspelt = findings.some(({ code }) => code === 'MisspeltRestriction');
+  if (isMisspelt) notes.push('note: validation fails, because a field that restricts is misspelt');
   const text = (): string => lines([...findingLines(findings), ...notes, counts]);
   terminal.out(printed(asked.settings.output, value, text));
-  return hasErrors(findings) ? 1 : 0;
+  return hasErrors(findings) || isMisspelt ? 1 : 0;
 }
 
 interface NotOurs {

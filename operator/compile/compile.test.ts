@@ -56,7 +56,11 @@ describe('what a change costs', () => {
   it('the inside of a pipeline costs that pipeline and no server', () => {
     const { change } = over(...world());
     const { steps, upserts } = change(upsert(pipeline('a', { data: { x: 1 } })));
-    expect(steps).toEqual(['pipeline Pipeline/default/p-a', 'pipeline-state Pipeline/default/p-a']);
+    expect(steps).toEqual([
+      'pipeline Pipeline/default/p-a',
+      'pipeline-state Pipeline/default/p-a',
+      'pipeline-traits Pipeline/default/p-a',
+    ]);
     expect(upserts).toEqual(['pipeline/default/p-a', 'upstream/default/p-a/proxy/pools[0]']);
   });
 

@@ -144,7 +144,7 @@ function targetProblem(flow: readonly FlowNode[], from: number, { target, around
   return `there is no later node ${target}${hint(target, flow.slice(from + 1).map(nameOf))}`;
 }
 
-function nameOf({ alias, filter, parallel }: FlowNode): string {
+export function nameOf({ alias, filter, parallel }: FlowNode | FlowContent[number]): string {
   return alias !== '' ? alias : parallel === undefined ? filter : 'parallel';
 }
 

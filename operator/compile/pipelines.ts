@@ -11,6 +11,8 @@ import { isObjectName } from '#proxy/primitives/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline.ts';
 import { emit, type Output, sameOutput, type Source } from './emit.ts';
 import { compileFlow } from './flow.ts';
+import type { KnownFilter } from './flow-walk.ts';
+import { flowWarnings, type Stage } from './flow-warnings.ts';
 import { functionNamed } from './functions/target.ts';
 import type { CellKind, Reader } from './graph.ts';
 import { objects, type Parsed } from './inputs.ts';
@@ -54,6 +56,7 @@ export const pipelineCell: CellKind<PipelineOutput> = {
       source,
       imported,
       path: 'spec',
+      stage: 'main',
     });
     return { ...compiled, diagnostics: [...diagnostics, ...compiled.diagnostics] };
   },
@@ -85,7 +88,8 @@ export const globalFilterCell: CellKind<PipelineOutput> = {
       if (spec === null) return [];
       const title = `${titleOf(namespace, name)}#${side}`;
       const path = `spec.${side}Pipeline`;
-      return [compilePipeline(read, { spec, key: `${namespace}/${name}/${side}`, title, source, imported, path })];
+      const input = { spec, key: `${namespace}/${name}/${side}`, title, source, imported, path, stage: side };
+      return [compilePipeline(read, input)];
     });
     const sound = sides.every((side) => side.sound);
     return {
@@ -222,6 +226,8 @@ interface PipelineInput {
   readonly coSource?: Source;
   /** The Services that `anyService` stands for, by name of the filter. */
   readonly services?: Readonly<Record<string, ServiceReference | undefined>>;
+  /** Set for flows that users have written, which get warnings about filters without effect. */
+  readonly stage?: Stage;
   /** Path of the pipeline in its object. */
   readonly path: string;
 }
@@ -235,6 +241,7 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
   const results = new Map<string, readonly string[] | null>();
   const sources: [Source, ...Source[]] = input.coSource === undefined ? [source] : [source, input.coSource];
   const pools = spec.filters.map((): readonly PoolUse[] | null => null);
+  const known = new Map<string, KnownFilter>();
   let incomplete = false;
   spec.filters.forEach((entry, index) => {
     const place = { object, path: `${path}.filters[${index}]` };
@@ -259,6 +266,7 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
       results.set(entry.name, null);
       return;
     }
+    known.set(entry.name, filter);
     pools[index] = filter.schema.pools?.(filter.spec) ?? [];
     if (filter.from !== null) sources.push(filter.from);
     results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
@@ -270,6 +278,10 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
   });
   const flow = compileFlow(spec.flow, results, { object, path: `${path}.flow` });
   diagnostics.push(...flow.diagnostics);
+  if (input.stage !== undefined && flow.diagnostics.length === 0 && results.size === spec.filters.length) {
+    const written = { flow: flow.flow, names: [...results.keys()], filters: known, stage: input.stage };
+    diagnostics.push(...flowWarnings(written, { object, path }));
+  }
   addAll(diagnostics, policyWarnings(spec.resilience, pools, { object, path }));
   if (
     spec.refused ||

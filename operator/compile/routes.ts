@@ -6,7 +6,9 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
 import { accessLogOf } from '#operator/resources/access-log.ts';
+import { toDiagnostics } from '#operator/resources/finding.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server.ts';
+import { backendWarnings } from './backend-warnings.ts';
 import { certificateUnits, referredCertificates } from './certificates.ts';
 import { emit, emitOver, type Output, sameOutput, type Source } from './emit.ts';
 import { fleetInput } from './fleet.ts';
@@ -25,6 +27,7 @@ import {
   poolPipeline,
 } from './pipelines.ts';
 import type { CompiledUnit } from './result.ts';
+import { routeWarnings } from './route-warnings.ts';
 import { lostHosts } from './tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { tenantsFormat, withTenantsFormat } from './tenancy/log-formats.ts';
@@ -42,10 +45,15 @@ export const serverCell: CellKind<Output> = {
     if (object === null) return { units: [], diagnostics };
     const attached = attach(read, object.spec, parsed);
     const found = [...diagnostics, ...attached.diagnostics, ...inlineKeys(read, parsed)];
-    if (attached.listener === null) return { units: [], diagnostics: found };
+    const { origin } = parsed.source;
+    const ineffective = [
+      ...toDiagnostics(origin, routeWarnings(object.spec)),
+      ...backendWarnings(read, object.spec, origin),
+    ];
+    if (attached.listener === null) return { units: [], diagnostics: [...found, ...ineffective] };
     const { listener, closed, https } = attached;
     const compiled = compileServer(read, { ...parsed, object, closed }, { listener, https, before });
-    return { units: compiled.units, diagnostics: [...found, ...compiled.diagnostics] };
+    return { units: compiled.units, diagnostics: [...found, ...compiled.diagnostics, ...ineffective] };
   },
 };
 

@@ -23,8 +23,9 @@ export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): 
     .slice(0, maxFindings)
     .map(({ code, path, message }) => diagnostic(code, origin, formatPath(path), message));
   const rest = findings.slice(maxFindings);
-  // Keeps an error from the rest, because it decides whether the object is served.
-  const worst = rest.find((finding) => isError(finding)) ?? rest[0];
+  // Keeps an error from the rest, because it decides whether the object is served, or else what fails `validate`.
+  const worst =
+    rest.find((finding) => isError(finding)) ?? rest.find(({ code }) => code === 'MisspeltRestriction') ?? rest[0];
   if (worst !== undefined) {
     shown.push(
       diagnostic(worst.code, origin, formatPath(worst.path), `${worst.message} (and ${rest.length - 1} more)`),

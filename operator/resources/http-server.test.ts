@@ -33,7 +33,12 @@ describe('HTTPServer says what is wrong:', () => {
       '`RadixTree`',
     ],
     ['a host as text in the list', inRule({ hosts: ['a.io'] }), 'InvalidField spec.rules[0].hosts[0]', '`{value: …}`'],
-    ['a word of a longer name', rule({ prefix: '/' }), `UnknownField ${here}.prefix`, 'did you mean `pathPrefix`?'],
+    [
+      'a word of a longer name',
+      rule({ prefix: '/' }),
+      `MisspeltRestriction ${here}.prefix`,
+      'did you mean `pathPrefix`?',
+    ],
     ['rules that are no list', { port: 1, rules: { a: 1 } }, 'InvalidField spec.rules', 'is a mapping', 'a list'],
     [
       'too many rules',
@@ -165,11 +170,11 @@ describe('HTTPServer says what is wrong:', () => {
       'restricts access',
     ],
     ['a field that does not exist', { port: 1, colour: 'red' }, 'UnknownField spec.colour', '`colour`', 'remove it'],
-    ['a slip', rule({ pathprefix: '/a' }), `UnknownField ${here}.pathprefix`, 'did you mean `pathPrefix`?'],
+    ['a slip', rule({ pathprefix: '/a' }), `MisspeltRestriction ${here}.pathprefix`, 'did you mean `pathPrefix`?'],
     [
       'a field one level too high',
       inRule({ pathPrefix: '/' }),
-      'UnknownField spec.rules[0].pathPrefix',
+      'MisspeltRestriction spec.rules[0].pathPrefix',
       '`rules[].paths[]`',
     ],
     ['a slip in a protecting field', { port: 1, ipFliter: {} }, 'UnknownProtectingField spec.ipFliter', '`ipFilter`'],

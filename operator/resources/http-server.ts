@@ -46,22 +46,30 @@ const slashPath = (description: string) =>
 const pathSchema = z
   .strictObject({
     ipFilter: ipFilterSchema.optional(),
-    path: slashPath('Matches exactly this path.').default(''),
-    pathPrefix: slashPath('Matches paths that start with this text; `/foo` also matches `/foobar`.').default(''),
-    pathRegexp: regexpField('Regular expression (RE2) to search for in the path. It is not anchored.').default(''),
-    methods: methodList('Methods to match; empty matches any.').default([]),
+    path: slashPath('Matches exactly this path.').default('').meta({ restricts: true }),
+    pathPrefix: slashPath('Matches paths that start with this text; `/foo` also matches `/foobar`.')
+      .default('')
+      .meta({ restricts: true }),
+    pathRegexp: regexpField('Regular expression (RE2) to search for in the path. It is not anchored.')
+      .default('')
+      .meta({ restricts: true }),
+    methods: methodList('Methods to match; empty matches any.').default([]).meta({ restricts: true }),
     headers: list(
       conditionSchema,
       64,
       'Conditions on request headers. One match is enough unless `matchAllHeader` is set.',
-    ).default([]),
-    matchAllHeader: flag('Requires all conditions in `headers` to match.').default(false),
+    )
+      .default([])
+      .meta({ restricts: true }),
+    matchAllHeader: flag('Requires all conditions in `headers` to match.').default(false).meta({ restricts: true }),
     queries: list(
       conditionSchema,
       64,
       'Conditions on query parameters. One match is enough unless `matchAllQuery` is set.',
-    ).default([]),
-    matchAllQuery: flag('Requires all conditions in `queries` to match.').default(false),
+    )
+      .default([])
+      .meta({ restricts: true }),
+    matchAllQuery: flag('Requires all conditions in `queries` to match.').default(false).meta({ restricts: true }),
     rewriteTarget: text('Replacement for the part of the path that matched.', 2048).default(''),
     backend: text('Name of the pipeline that handles the request.', 253).default(''),
     backendPool: poolSchema
@@ -79,7 +87,9 @@ const pathSchema = z
       'Maximum request body size in bytes. 0 uses the limit of the server; a negative value disables the limit.',
       -1 * bytes,
       bytes,
-    ).default(0),
+    )
+      .default(0)
+      .meta({ restricts: true }),
     setHeaders: map(
       text('Value; may contain variables such as `$remote_addr`. `""` removes the header.', 4096),
       64,
@@ -113,10 +123,12 @@ export function isHostText(host: string): boolean {
 export const ruleSchema = z
   .strictObject({
     ipFilter: ipFilterSchema.optional(),
-    host: hostText(
-      'Host name without port, Unicode allowed. `*.a.io` and `www.a.*` match any number of labels.',
-    ).default(''),
-    hostRegexp: regexpField('Regular expression (RE2) to search for in the host name. It is not anchored.').default(''),
+    host: hostText('Host name without port, Unicode allowed. `*.a.io` and `www.a.*` match any number of labels.')
+      .default('')
+      .meta({ restricts: true }),
+    hostRegexp: regexpField('Regular expression (RE2) to search for in the host name. It is not anchored.')
+      .default('')
+      .meta({ restricts: true }),
     hosts: list(
       z
         .strictObject({
@@ -131,7 +143,9 @@ export const ruleSchema = z
         }),
       mostHosts,
       'Host names to match, in addition to `host` and `hostRegexp`. If all three are empty, the rule matches any host.',
-    ).default([]),
+    )
+      .default([])
+      .meta({ restricts: true }),
     paths: list(
       pathSchema,
       mostPaths,
@@ -145,7 +159,7 @@ const mostCertificates = 1000;
 
 const fields = z.strictObject({
   className: text('Class of the gateway that serves this object. Default: `easegress`.', 253).default(defaultClassName),
-  address: text('Address to listen on; empty listens on all addresses.', 253).default(''),
+  address: text('Address to listen on; empty listens on all addresses.', 253).default('').meta({ restricts: true }),
   port: integer('Port to listen on. 0 picks a free port, for tests.', 0, 65_535),
   http3: flag('Serves HTTP/3 instead of HTTP over TCP.')
     .meta({ protects: true, inactive: true, instead: 'set `https: true` instead, which the same clients support' })
@@ -155,14 +169,16 @@ const fields = z.strictObject({
   keepAliveTimeout: durationField(
     'Idle timeout of client connections. It must be longer than that of a load balancer in front of the gateway.',
   ).default(defaultKeepAlive),
-  maxConnections: integer('Maximum number of concurrent connections; further ones wait.', 1, 4_294_967_295).default(
-    10_240,
-  ),
+  maxConnections: integer('Maximum number of concurrent connections; further ones wait.', 1, 4_294_967_295)
+    .default(10_240)
+    .meta({ restricts: true }),
   clientMaxBodySize: integer(
     'Maximum request body size in bytes. 0 means 4 MiB, and no limit for gRPC; a negative value disables the limit.',
     -1 * bytes,
     bytes,
-  ).default(0),
+  )
+    .default(0)
+    .meta({ restricts: true }),
   certBase64: base64Field('Certificate chain as base64-encoded PEM.').meta({ protects: true }).optional(),
   keyBase64: base64Field('Private key of the certificate as base64-encoded PEM.')
     .meta({ secret: true, protects: true })
@@ -197,7 +213,7 @@ const fields = z.strictObject({
   caCertBase64: base64Field('CA as base64-encoded PEM. Clients must present a certificate that it has issued.')
     .meta({ protects: true })
     .optional(),
-  tls: tlsSchema.meta({ protects: true }).optional(),
+  tls: tlsSchema.meta({ protects: true, restricts: true }).optional(),
   xForwardedFor: flag(
     'Has no effect: the gateway always sets `X-Forwarded-For`, `-Proto`, `-Host`, `-Port` and `Forwarded`.',
   ).default(false),
@@ -205,12 +221,16 @@ const fields = z.strictObject({
     cidrField('An IP address or network.'),
     1000,
     'Peers whose forwarding headers and request IDs are trusted, and which never get 421. Default: the setting of the proxy.',
-  ).optional(),
+  )
+    .optional()
+    .meta({ restricts: true }),
   proxyProtocolFrom: list(
     cidrField('An IP address or network.'),
     1000,
     'Peers that start connections with a PROXY protocol header, version 1 or 2. Default: the setting of the proxy.',
-  ).optional(),
+  )
+    .optional()
+    .meta({ restricts: true }),
   limits: portLimitsSchema.optional(),
   cacheSize: integer('Has no effect: routing needs no cache.', 0, 4_294_967_295).default(0),
   tracing: tracingSchema.optional(),

@@ -2,6 +2,7 @@
 // fields that are not supported yet, and removes unknown and empty fields. read-fields.ts checks the types.
 
 import type { z } from 'zod';
+import { getOrInsert } from '#proxy/primitives/get-or-insert.ts';
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/primitives/shape.ts';
@@ -22,7 +23,10 @@ export function inspect(
   options: InspectOptions,
 ): { value: unknown; findings: Finding[] } {
   const walk: Walk = { root: options.root, inactive: options.inactive, findings: [], unknown: 0 };
-  return { value: inspectNode(walk, schema, value, { path: options.at, pattern: '' }), findings: walk.findings };
+  return {
+    value: inspectNode(walk, schema, value, { path: options.at, pattern: '', restricts: false }),
+    findings: walk.findings,
+  };
 }
 
 interface Walk {
@@ -41,6 +45,8 @@ const withoutValue = 'has no value, but restricts access; set its value';
 interface Place {
   readonly path: FieldPath;
   readonly pattern: string;
+  /** It is, or is inside, a field that restricts. */
+  readonly restricts: boolean;
 }
 
 function inspectNode(walk: Walk, schema: z.ZodType, value: unknown, place: Place): unknown {
@@ -55,14 +61,18 @@ function inspectNode(walk: Walk, schema: z.ZodType, value: unknown, place: Place
     case 'list':
       if (!Array.isArray(value)) return value;
       return value.map((item: unknown, index) =>
-        inspectNode(walk, shape.item, item, { path: [...place.path, index], pattern: `${place.pattern}[]` }),
+        inspectNode(walk, shape.item, item, { ...place, path: [...place.path, index], pattern: `${place.pattern}[]` }),
       );
     case 'map':
       if (!isMapping(value)) return value;
       return Object.fromEntries(
         Object.entries(value).map(([key, member]) => [
           key,
-          inspectNode(walk, shape.value, member, { path: [...place.path, key], pattern: `${place.pattern}.*` }),
+          inspectNode(walk, shape.value, member, {
+            ...place,
+            path: [...place.path, key],
+            pattern: `${place.pattern}.*`,
+          }),
         ]),
       );
     case 'leaf':
@@ -87,7 +97,7 @@ function inspectMembers(
     const field = Object.hasOwn(shape.fields, name) ? shape.fields[name] : undefined;
     if (field === undefined) {
       if (shape.unknown === 'keep') kept.push([name, member]);
-      if (shape.unknown === 'refuse') walk.findings.push(unknownField(walk, shape, name, path));
+      if (shape.unknown === 'refuse') walk.findings.push(unknownField(walk, shape, name, place));
       continue;
     }
     const meta = metaOf(field);
@@ -103,13 +113,27 @@ function inspectMembers(
       continue;
     }
     const pattern = place.pattern === '' ? name : `${place.pattern}.${name}`;
+    const inner = { path, pattern, restricts: meta.restricts ?? place.restricts };
     if (!isOff(field, member)) {
-      const finding = inactiveField(walk, meta, member, { path, pattern });
+      const finding = inactiveField(walk, meta, member, inner);
       if (finding !== null) walk.findings.push(finding);
     }
-    kept.push([name, inspectNode(walk, field, member, { path, pattern })]);
+    kept.push([name, inspectNode(walk, field, member, inner)]);
   }
-  return Object.fromEntries(kept);
+  const stated = Object.fromEntries(kept);
+  for (const [name, field] of fieldsWithWeakDefault(shape)) {
+    const message = Object.hasOwn(stated, name) ? null : (metaOf(field).whenAbsent?.(stated) ?? null);
+    if (message !== null) walk.findings.push({ code: 'WeakDefault', path: place.path, message });
+  }
+  return stated;
+}
+
+const weakDefaults = new WeakMap<ObjectShape, readonly [string, z.ZodType][]>();
+
+function fieldsWithWeakDefault(shape: ObjectShape): readonly [string, z.ZodType][] {
+  return getOrInsert(weakDefaults, shape, () =>
+    Object.entries(shape.fields).filter(([, field]) => metaOf(field).whenAbsent !== undefined),
+  );
 }
 
 function inactiveField(walk: Walk, meta: FieldMeta, value: unknown, place: Place): Finding | null {
@@ -138,7 +162,8 @@ function isOff(schema: z.ZodType, value: unknown): boolean {
   return isMapping(value) && Object.keys(value).length === 0 && shapeOf(schema).type === 'map';
 }
 
-function unknownField(walk: Walk, shape: ObjectShape, name: string, path: FieldPath): Finding {
+function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place): Finding {
+  const path = [...place.path, name];
   const shown = formatPath([name]);
   if (++walk.unknown > mostLookedFor) {
     const message = `there is no field \`${shown}\` here, and there are ${mostLookedFor} more unknown fields; remove them all, because one of them could be meant to restrict access`;
@@ -153,11 +178,16 @@ function unknownField(walk: Walk, shape: ObjectShape, name: string, path: FieldP
   const protects = nearProtects || elsewhere.some((field) => field.protects);
   const known = Object.keys(shape.fields);
   const longer = near === null && !protects ? longerName(shape, name) : null;
+  const restrictsHere = (field: string): boolean =>
+    metaOf(shape.fields[field] as z.ZodType).restricts ?? place.restricts;
+  let restricts = near !== null && !inactive && restrictsHere(near);
   let hint: string;
   if (longer !== null) {
     hint = meant(longer);
+    restricts = restrictsHere(longer);
   } else if (elsewhere[0] !== undefined && !nearProtects) {
     hint = `\`${elsewhere[0].name}\` belongs in ${elsewhere[0].place}`;
+    restricts ||= elsewhere[0].restricts;
   } else if (near !== null) {
     hint = inactive ? `the similar \`${near}\` is not supported yet` : meant(near);
   } else {
@@ -169,11 +199,24 @@ function unknownField(walk: Walk, shape: ObjectShape, name: string, path: FieldP
         path,
         message: `there is no field \`${shown}\` here, and a similar one restricts access; ${hint}`,
       }
-    : { code: 'UnknownField', path, message: `there is no field \`${shown}\` here, so it has no effect; ${hint}` };
+    : {
+        code: restricts ? 'MisspeltRestriction' : 'UnknownField',
+        path,
+        message: `there is no field \`${shown}\` here, so it has no effect; ${hint}`,
+      };
 }
 
 function meant(name: string): string {
   return `did you mean \`${name}\`?`;
+}
+
+/** Whether the finding is about an unknown field that the object is served without. */
+export function isIgnoredField(code: string): boolean {
+  return code === 'UnknownField' || code === 'MisspeltRestriction';
+}
+
+export function isUnknownField(code: string): boolean {
+  return isIgnoredField(code) || code === 'UnknownProtectingField';
 }
 
 /**
@@ -181,7 +224,7 @@ function meant(name: string): string {
  * everything.
  */
 export function isMisspelt({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
-  return code === 'UnknownField' && message.endsWith('`?') && message.includes(' did you mean `');
+  return isIgnoredField(code) && message.endsWith('`?') && message.includes(' did you mean `');
 }
 
 /** Whether the finding is about a field that restricts access and is null. */
@@ -204,6 +247,7 @@ interface Elsewhere {
   readonly name: string;
   readonly place: string;
   readonly protects: boolean;
+  readonly restricts: boolean;
 }
 
 const elsewhereBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, readonly Elsewhere[]>>();
@@ -213,12 +257,15 @@ function fieldsCalled(root: z.ZodType, name: string): readonly Elsewhere[] {
   let fields = elsewhereBySchema.get(root);
   if (fields === undefined) {
     const found = new Map<string, Elsewhere[]>();
+    const restricting = new Set<string>();
     for (const field of walkFields(root)) {
       const above = field.path.slice(0, -field.name.length).replace(/\.$/, '');
       const place = above === '' ? 'the top level' : `\`${above}\``;
       const lower = field.name.toLowerCase();
       const others = found.get(lower) ?? [];
-      others.push({ name: field.name, place, protects: field.meta.protects });
+      const restricts = field.meta.restricts ?? restricting.has(above.replace(/(?:\[\]|\.\*)+$/, ''));
+      if (restricts) restricting.add(field.path);
+      others.push({ name: field.name, place, protects: field.meta.protects, restricts });
       found.set(lower, others);
     }
     fields = found;

@@ -35,9 +35,11 @@ export function storeAddress(written: string): { readonly host: string; readonly
 
 const redisSchema = z
   .strictObject({
-    address: text('`host:port` of the server.', 300).refine((written) => storeAddress(written) !== null, {
-      error: '`host:port`, such as `valkey.iot.svc:6379`',
-    }),
+    address: text('`host:port` of the server.', 300)
+      .refine((written) => storeAddress(written) !== null, {
+        error: '`host:port`, such as `valkey.iot.svc:6379`',
+      })
+      .meta({ restricts: true }),
     username: sourced(text('User name.', 1024), { secrets: true }).optional(),
     password: sourced(text('Password.', 8192).meta({ secret: true })).optional(),
     database: integer('Number of the database.', 0, 65_535).default(0),
@@ -132,9 +134,15 @@ export const mqttProxySchema = z.strictObject({
   maxAllowedConnection: integer('Maximum number of clients on each proxy. 0 disables the limit.', 0, most)
     .meta(protects)
     .default(0),
-  connectionLimit: rateLimit('Limit for the CONNECT packets of all clients of a proxy. Further clients are refused.'),
-  clientPublishLimit: rateLimit('Limit for the PUBLISH packets of each client. A faster client is slowed down.'),
-  maxPacketSize: integer('Maximum size of a packet from a client, in bytes.', 128, 268_435_455).default(4 * mib),
+  connectionLimit: rateLimit(
+    'Limit for the CONNECT packets of all clients of a proxy. Further clients are refused.',
+  ).meta({ restricts: true }),
+  clientPublishLimit: rateLimit('Limit for the PUBLISH packets of each client. A faster client is slowed down.').meta({
+    restricts: true,
+  }),
+  maxPacketSize: integer('Maximum size of a packet from a client, in bytes.', 128, 268_435_455)
+    .default(4 * mib)
+    .meta({ restricts: true }),
   retryInterval: durationField('Time after which MQTT 3 clients get an unacknowledged message again. 0s disables it.')
     .refine(
       (written) => {

@@ -2,6 +2,7 @@
 
 import { checkPool, poolSchema, rateLimiterSchema } from '#proxy/filters/schemas.ts';
 import { type FieldPath, type Finding, isError, splitPath } from './finding.ts';
+import { isIgnoredField } from './inspect.ts';
 import { readFields } from './read-fields.ts';
 import type { Reading } from './read-pipeline.ts';
 import { type MeshCanary, type MeshService, serviceMeshSchema, type ServiceMeshSpec } from './service-mesh.ts';
@@ -21,7 +22,7 @@ export function readServiceMesh(raw: unknown): Reading<ServiceMeshSpec> {
 
 /** Any unknown field of an entry in `allow`, such as `path`, was probably meant to narrow it. */
 function strictInGrants(finding: Finding): Finding {
-  const isInGrant = finding.code === 'UnknownField' && finding.path[3] === 'allow';
+  const isInGrant = isIgnoredField(finding.code) && finding.path[3] === 'allow';
   return isInGrant ? { ...finding, code: 'UnknownProtectingField' } : finding;
 }
 

@@ -99,8 +99,12 @@ const serviceSchema = z.strictObject({
     referenceField('A service: `stock`, or `NAMESPACE/stock`. `*` stands for all that admit it in a namespace.'),
     meshBounds.calls,
     'Services that its sidecars know. Default: `*`, all in its own namespace that admit it.',
-  ).optional(),
-  allow: list(allowSchema, meshBounds.allow, 'Callers besides those of its own tenant.').default([]),
+  )
+    .optional()
+    .meta({ restricts: true }),
+  allow: list(allowSchema, meshBounds.allow, 'Callers besides those of its own tenant.')
+    .default([])
+    .meta({ restricts: true }),
   protocol: z
     .enum(['http1', 'http2'])
     .meta({ description: 'Protocol that the application serves. Use `http2` for gRPC.' })
@@ -156,7 +160,8 @@ export const serviceMeshSchema = z.strictObject({
         .default('strict'),
     })
     .meta({ description: 'Mutual TLS of calls to these services.' })
-    .default({ mode: 'strict' }),
+    .default({ mode: 'strict' })
+    .meta({ restricts: true }),
   services: list(serviceSchema, meshBounds.services, 'Services in the namespace of this object.').default([]),
   canaries: list(canarySchema, meshBounds.canaries, 'Canaries of services in this namespace.').default([]),
   canaryHeader: headerName('Header that carries the colour of requests to these services.').default(

@@ -208,7 +208,8 @@ function strayFields(kind: ResourceKind, value: Mapping): { findings: DocumentFi
           : near === null
             ? 'remove it'
             : `did you mean \`${near}\`?`;
-    const code = protects ? 'UnknownProtectingField' : 'UnknownField';
+    const restricts = schema !== undefined && metaOf(schema).restricts === true;
+    const code = protects ? 'UnknownProtectingField' : restricts ? 'MisspeltRestriction' : 'UnknownField';
     return [
       {
         code,

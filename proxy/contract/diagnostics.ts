@@ -12,6 +12,7 @@ import { gatewayDiagnostics } from './diagnostics/gateway.ts';
 import { knativeDiagnostics } from './diagnostics/knative.ts';
 import { meshDiagnostics } from './diagnostics/mesh.ts';
 import { nginxDiagnostics } from './diagnostics/nginx.ts';
+import { protectionDiagnostics } from './diagnostics/protection.ts';
 import { resilienceDiagnostics } from './diagnostics/resilience.ts';
 import { tenancyDiagnostics } from './diagnostics/tenancy.ts';
 import { valueDiagnostics } from './diagnostics/value.ts';
@@ -234,6 +235,7 @@ export const diagnosticCodes = {
     remedy: 'Create or correct the Filter, or correct the name.',
   },
   ...resilienceDiagnostics,
+  ...protectionDiagnostics,
   // ── references ──
   PipelineNotFound: {
     severity: 'error',

@@ -44,6 +44,12 @@ export interface FilterMetrics {
   readonly counters: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
 }
 
+/** Requests by method and path. No methods means any. */
+export interface RequestSelector {
+  readonly methods: readonly string[];
+  readonly url: Readonly<Partial<Record<'exact' | 'prefix' | 'regex', string | undefined>>>;
+}
+
 export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly description: string;
@@ -56,6 +62,18 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    * that ends with one has not failed.
    */
   readonly answers?: readonly string[];
+  /**
+   * What it does in a flow, for warnings about filters without effect. A `guard` passes or refuses requests, an `adaptor`
+   * makes no response, a `responder` makes one itself, and a `forwarder` sends the request to a server. Without a role,
+   * a filter may do any of these and change the path.
+   */
+  readonly role?: 'guard' | 'adaptor' | 'responder' | 'forwarder';
+  /** For a filter with a role: whether it may change the method or the path of a request. */
+  readonly changesPath?: (spec: z.infer<S>) => boolean;
+  /** Whether its result is never empty, so that the flow only continues by `jumpIf`. */
+  readonly neverPasses?: (spec: z.infer<S>) => boolean;
+  /** The only requests that it limits. */
+  readonly selectors?: (spec: z.infer<S>) => readonly RequestSelector[];
   /** `planned`: known, but refused because nothing runs it. */
   readonly status: 'stable' | 'beta' | 'alpha' | 'planned';
   /** For a planned kind: the alternative, worded to follow `use …`. */

@@ -126,7 +126,7 @@ export const poolSchema = z
     ).optional(),
     retryPolicy: text('Name of a `Retry` policy of the pipeline.').optional(),
     circuitBreakerPolicy: text('Name of a `CircuitBreaker` policy of the pipeline.').optional(),
-    rateLimiterPolicy: text('Name of a `RateLimiter` policy of the pipeline.').optional(),
+    rateLimiterPolicy: text('Name of a `RateLimiter` policy of the pipeline.').optional().meta({ restricts: true }),
     timeLimiterPolicy: text('Name of a `TimeLimiter` policy of the pipeline.').optional(),
     failureCodes: list(
       statusCode('A status code.'),
@@ -148,7 +148,9 @@ export const poolSchema = z
       'Maximum requests in progress at this pool, per proxy. Further ones get 503.',
       1,
       10_000_000,
-    ).optional(),
+    )
+      .optional()
+      .meta({ restricts: true }),
     connectTimeout: durationField(
       'Timeout for connecting to a server, including TLS. 0 or absent means 10s.',
     ).optional(),
@@ -162,9 +164,9 @@ export const poolSchema = z
           'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.',
       })
       .optional(),
-    tlsVerify: flag(
-      'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.',
-    ).optional(),
+    tlsVerify: flag('Whether certificates of these servers are verified. Default: as `mtls` of the filter says.')
+      .optional()
+      .meta({ restricts: true }),
     spanName: text(
       'Name of the spans of attempts at this pool. Default: the method and the name of the pool.',
     ).optional(),

@@ -6,6 +6,7 @@ import { durationField, durationMs, parseDuration } from '#proxy/primitives/dura
 import { integer } from '#proxy/primitives/fields.ts';
 
 const defaultTimeout = '100ms';
+const defaultLimit = 50;
 
 export const rateFields = {
   timeoutDuration: durationField('How long a request may wait for a later period before it is rejected.').default(
@@ -13,8 +14,11 @@ export const rateFields = {
   ),
   limitRefreshPeriod: durationField('Length of a period.')
     .refine((period) => parseDuration(period) !== 0, { error: 'a duration above zero, such as `10ms`' })
+    .meta({ restricts: true, whenAbsent: withoutPeriod })
     .default('10ms'),
-  limitForPeriod: integer('Number of requests allowed per period.', 1, 1_000_000_000).default(50),
+  limitForPeriod: integer('Number of requests allowed per period.', 1, 1_000_000_000)
+    .meta({ restricts: true })
+    .default(defaultLimit),
   burst: integer(
     'Makes the limit a leaky bucket: requests are allowed at an even pace, and this many may come early.',
     0,
@@ -26,8 +30,16 @@ export const rateFields = {
       description:
         '`fleet` applies the rate to all proxies together; requests never wait then. Default: `proxy`, each proxy allows the full rate.',
     })
-    .optional(),
+    .optional()
+    .meta({ restricts: true }),
 };
+
+/** A policy that only limits concurrent requests needs no period. */
+function withoutPeriod({ limitForPeriod, maxConcurrent }: Readonly<Record<string, unknown>>): string | null {
+  if (limitForPeriod === undefined && maxConcurrent !== undefined) return null;
+  const limit = typeof limitForPeriod === 'number' ? limitForPeriod : defaultLimit;
+  return `\`limitRefreshPeriod\` is missing, which means 10 ms, so ${limit * 100} requests pass per second; set a period such as \`1s\``;
+}
 
 type Rate = z.infer<z.ZodObject<typeof rateFields>> & { readonly name: string };
 

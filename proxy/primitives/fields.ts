@@ -5,6 +5,8 @@
 // Meta keys that the product reads beside `description`:
 //   secret: true          redacted in messages, pages and logs
 //   protects: true        restricts access, so an object is refused rather than served without it
+//   restricts: true       narrows what is accepted, as do the fields below it, so `validate` fails if one is misspelt
+//   whenAbsent: (..) =>   a warning for a default that hardly restricts
 //   inactive: true        accepted, but not supported yet
 //   inactiveValues: [..]  the same for some values of an enumeration
 //   format                format of a text, for documentation and messages

@@ -21,6 +21,10 @@ export interface FieldMeta {
   readonly description: string;
   readonly secret: boolean;
   readonly protects: boolean;
+  /** Undefined = as the field that contains it. */
+  readonly restricts: boolean | undefined;
+  /** Returns the warning for a mapping without this field, or null. */
+  readonly whenAbsent: ((stated: Readonly<Record<string, unknown>>) => string | null) | undefined;
   readonly inactive: boolean;
   readonly inactiveValues: readonly unknown[];
   /** For an inactive field: the alternative, as an imperative sentence. `` = none. */
@@ -76,6 +80,9 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
     description: typeof found['description'] === 'string' ? found['description'] : '',
     secret: found['secret'] === true,
     protects: found['protects'] === true,
+    restricts: typeof found['restricts'] === 'boolean' ? found['restricts'] : undefined,
+    // Only schemas set it.
+    whenAbsent: found['whenAbsent'] as FieldMeta['whenAbsent'],
     inactive: found['inactive'] === true,
     inactiveValues: Array.isArray(found['inactiveValues']) ? found['inactiveValues'] : [],
     instead: typeof found['instead'] === 'string' ? found['instead'] : '',

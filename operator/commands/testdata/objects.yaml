@@ -22,7 +22,13 @@ name: users
 kind: Pipeline
 flow: [{ filter: limit }, { filter: users }]
 filters:
-  - { name: limit, kind: RateLimiter, policies: [{ name: p }], defaultPolicyRef: p, urls: [{ url: { prefix: / } }] }
+  - {
+      name: limit,
+      kind: RateLimiter,
+      policies: [{ name: p, limitRefreshPeriod: 1s }],
+      defaultPolicyRef: p,
+      urls: [{ url: { prefix: / } }],
+    }
   - name: users
     kind: Proxy
     pools: [{ servers: [{ url: 'http://127.0.0.1:9095' }] }]

@@ -10,6 +10,7 @@ import type { PathContent } from '#proxy/contract/units.ts';
 import type { MirrorFilter, RouteBackendRef, RouteFilter } from '#operator/resources/gateway/route-filters.ts';
 import type { GrpcRule, HttpRule } from '#operator/resources/gateway/routes.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
+import { withoutResponse } from '../backend-warnings.ts';
 import type { Source } from '../emit.ts';
 import type { RouteReference } from '../gateway-facts.ts';
 import type { Reader } from '../graph.ts';
@@ -187,6 +188,9 @@ export class RuleActions {
       if (stated[field] === undefined) continue;
       const message = `\`${field}\` has no effect on ${ref.kind} ${ref.name}; set its timeouts and retries in ${this.parent?.limitsIn ?? 'that object'}`;
       this.report('SuspiciousValue', `${use.path}.${field}`, message);
+    }
+    if (found.type === 'pipeline' && ref.kind === 'Pipeline') {
+      this.findings.push(...withoutResponse(this.read, ref.name, { object: this.source.origin, path: `${path}.name` }));
     }
     const last = found.type === 'pipeline' ? found.name : { ...found.filter, fields: found.filter.spec ?? {}, path };
     return { steps: [...own, last], policies: [], title: `${this.source.origin.namespace}/${ref.name}` };

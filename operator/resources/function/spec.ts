@@ -27,11 +27,14 @@ export const routeSchema = z.strictObject({
   hosts: list(hostField, 32, 'Hosts of the function. Empty means all hosts that nothing else serves.')
     .meta({ protects: true })
     .default([]),
-  path: pathField('Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`.').optional(),
+  path: pathField('Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`.')
+    .optional()
+    .meta({ restricts: true }),
   pathType: z
     .enum(['Prefix', 'Exact'])
     .meta({ description: 'Whether paths below `path` also match, as in an Ingress.' })
-    .default('Prefix'),
+    .default('Prefix')
+    .meta({ restricts: true }),
   methods: methodList('Methods that the function accepts. Empty accepts all.').meta({ protects: true }).default([]),
   stripPrefix: flag('Removes `path` from the request, so that the function sees only the rest.').default(true),
   visibility: z

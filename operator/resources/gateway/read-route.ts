@@ -3,6 +3,7 @@
 
 import type { z } from 'zod';
 import { type FieldPath, type Finding, formatPath } from '../finding.ts';
+import { isUnknownField } from '../inspect.ts';
 import type { RawObject } from '../object.ts';
 import type { Reading } from '../read-pipeline.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
@@ -71,7 +72,7 @@ function readRule<R extends Rule>(
 /** With `match` for `matches`, or with `path` beside it, the rule would take every request. */
 function isMisspeltMatches({ code, path, message }: Finding): boolean {
   const [, , , field, below] = path;
-  if (!code.startsWith('Unknown') || below !== undefined) return false;
+  if (!isUnknownField(code) || below !== undefined) return false;
   return /^(?:match|(?:path|headers|queryParams|method)$)/i.test(String(field)) || message.endsWith('`matches`?');
 }
 

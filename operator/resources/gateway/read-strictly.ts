@@ -3,7 +3,7 @@
 
 import type { z } from 'zod';
 import { type FieldPath, type Finding, formatPath, isError } from '../finding.ts';
-import { isWithoutValue } from '../inspect.ts';
+import { isIgnoredField, isUnknownField, isWithoutValue } from '../inspect.ts';
 import { readFields } from '../read-fields.ts';
 
 export interface StrictRead<T> {
@@ -26,7 +26,7 @@ const restricting: ReadonlySet<unknown> = new Set([
 export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at: FieldPath): StrictRead<z.infer<S>> {
   const read = readFields(schema, stated, { at });
   const findings = withoutNulls(read.findings).map((finding): Finding => {
-    if (finding.code !== 'UnknownField' || !finding.path.slice(0, -1).some((step) => restricting.has(step))) {
+    if (!isIgnoredField(finding.code) || !finding.path.slice(0, -1).some((step) => restricting.has(step))) {
       return finding;
     }
     const message = finding.message.replace('so it has no effect', 'and it could be meant to restrict access');
@@ -44,7 +44,7 @@ const neverEmpty: ReadonlySet<unknown> = new Set(['frontend', 'validation']);
  */
 function withoutNulls(findings: readonly Finding[]): readonly Finding[] {
   const above = ({ path }: Finding): string => formatPath(path.slice(0, -1));
-  const doubtful = new Set(findings.filter(({ code }) => code.startsWith('Unknown')).map(above));
+  const doubtful = new Set(findings.filter(({ code }) => isUnknownField(code)).map(above));
   return findings.filter(
     (finding) => !isWithoutValue(finding) || neverEmpty.has(finding.path.at(-1)) || doubtful.has(above(finding)),
   );

@@ -34,13 +34,13 @@ export const ingressSchema = z.object({
   rules: z
     .array(
       z.object({
-        host: z.string().max(253).default(''),
+        host: z.string().max(253).default('').meta({ restricts: true }),
         http: z
           .object({
             paths: z
               .array(
                 z.object({
-                  path: z.string().max(4096).default(''),
+                  path: z.string().max(4096).default('').meta({ restricts: true }),
                   pathType: z.enum(['Exact', 'Prefix', 'ImplementationSpecific']),
                   backend: backendSchema,
                 }),

@@ -86,7 +86,7 @@ export const serviceRegistrySchema = z.strictObject({
   eureka: eurekaSettings.meta(only('eureka')).prefault({}),
   nacos: nacosSettings.meta(only('nacos')).prefault({}),
   zookeeper: zookeeperSettings.meta(only('zookeeper')).prefault({}),
-  announce: announceSettings.default([]),
+  announce: announceSettings.default([]).meta({ restricts: true }),
   announcerId: announcerIdSetting.optional(),
 });
 

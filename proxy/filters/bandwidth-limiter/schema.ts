@@ -8,12 +8,13 @@ export const bandwidthLimiterSchema = defineFilterSchema({
   kind: 'BandwidthLimiter',
   description: 'Limits the speed at which each response is sent.',
   spec: z.strictObject({
-    bytesPerSecond: integer('Speed of one response.', 1024, Number.MAX_SAFE_INTEGER),
+    bytesPerSecond: integer('Speed of one response.', 1024, Number.MAX_SAFE_INTEGER).meta({ restricts: true }),
     after: integer('Bytes at the start of a response that are sent at full speed.', 0, Number.MAX_SAFE_INTEGER).default(
       0,
     ),
   }),
   results: [],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

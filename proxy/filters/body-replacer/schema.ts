@@ -27,6 +27,7 @@ export const bodyReplacerSchema = defineFilterSchema({
   }),
   results: [],
   events: ['encoded', ...compressionEvents],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -11,6 +11,7 @@ export const cacheSchema = defineFilterSchema({
   description: 'Caches the responses of the Proxy that the request reaches next, such as the backend of a route.',
   spec,
   results: [],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -33,6 +33,7 @@ export const certExtractorSchema = defineFilterSchema({
     ).optional(),
   }),
   results: [],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -16,6 +16,7 @@ export const connectControlSchema = defineFilterSchema({
     bannedTopicRe: regexpField('Bans topics that contain a match.').meta({ protects: true }).optional(),
   }),
   results: ['bannedClientOrTopicError'],
+  role: 'guard',
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',

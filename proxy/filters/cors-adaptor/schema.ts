@@ -12,17 +12,19 @@ const origin = requiredText('Origin, such as `https://shop.example`. May contain
 );
 
 const spec = z.strictObject({
-  allowedOrigins: list(origin, 256, 'Origins whose pages may send requests; empty allows any.').default([]),
-  allowedMethods: list(
-    requiredText('Method.', 32),
-    32,
-    'Methods that cross-origin requests may use; `*` allows any.',
-  ).default(['GET', 'HEAD', 'POST']),
+  allowedOrigins: list(origin, 256, 'Origins whose pages may send requests; empty allows any.')
+    .default([])
+    .meta({ restricts: true }),
+  allowedMethods: list(requiredText('Method.', 32), 32, 'Methods that cross-origin requests may use; `*` allows any.')
+    .default(['GET', 'HEAD', 'POST'])
+    .meta({ restricts: true }),
   allowedHeaders: list(
     headerName('Header name, or `*` for any.'),
     256,
     'Request headers that scripts may set; empty allows `Accept`, `Content-Type` and `X-Requested-With`.',
-  ).default([]),
+  )
+    .default([])
+    .meta({ restricts: true }),
   allowCredentials: flag('Allows cookies and other credentials. Ignored while any origin is allowed.').default(false),
   exposedHeaders: list(
     headerName('Header name, or `*` for all.'),
@@ -52,6 +54,7 @@ export const corsAdaptorSchema = defineFilterSchema({
   spec,
   results: ['preflighted', 'rejected'],
   answers: ['preflighted'],
+  role: 'responder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -16,6 +16,7 @@ export const dataBuilderSchema = defineFilterSchema({
     ...templateFields,
   }),
   results: ['buildErr'],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

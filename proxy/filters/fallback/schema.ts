@@ -16,6 +16,8 @@ export const fallbackSchema = defineFilterSchema({
   }),
   results: ['fallback', 'responseNotFound'],
   answers: ['fallback'],
+  role: 'adaptor',
+  neverPasses: () => true,
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -47,6 +47,7 @@ export const fileServerSchema = defineFilterSchema({
   kind: 'FileServer',
   description: 'Serves the files of a folder.',
   results: ['internalError', 'serverError', 'clientError'],
+  role: 'responder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
@@ -77,9 +78,9 @@ export const fileServerSchema = defineFilterSchema({
     )
       .meta({ protects: true })
       .default([]),
-    dotfiles: flag(
-      'Also serves files and folders whose name starts with a dot. `/.well-known` is always served.',
-    ).default(false),
+    dotfiles: flag('Also serves files and folders whose name starts with a dot. `/.well-known` is always served.')
+      .default(false)
+      .meta({ restricts: true }),
     tryFiles: list(
       requiredText('A path below `root`, or `=CODE MESSAGE`.', 4096).refine((entry) => isTry(entry), {
         error: 'a path such as `{path}` or `/index.html`, or a response such as `=404 not found`',

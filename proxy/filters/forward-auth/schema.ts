@@ -55,6 +55,7 @@ export const forwardAuthSchema = defineFilterSchema({
   kind: 'ForwardAuth',
   description: 'Asks an authentication server, such as oauth2-proxy, whether a request may pass.',
   results: ['denied', 'failed'],
+  role: 'guard',
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

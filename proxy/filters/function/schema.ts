@@ -44,6 +44,7 @@ const common = {
   description: 'Calls a function and returns its response.',
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited', 'accepted'],
   answers: ['accepted'],
+  role: 'forwarder',
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',

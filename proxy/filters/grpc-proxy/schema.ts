@@ -132,6 +132,7 @@ export const grpcProxySchema = defineFilterSchema({
   description: 'Sends gRPC calls to a server of a pool.',
   spec,
   results: ['internalError', 'clientError', 'serverError', 'shortCircuited'],
+  role: 'forwarder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -37,6 +37,7 @@ export const headerLookupSchema = defineFilterSchema({
   description: 'Sets request headers from custom data that another header names.',
   spec,
   results: [],
+  role: 'adaptor',
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

@@ -21,6 +21,7 @@ export const headerToJsonSchema = defineFilterSchema({
   description: 'Copies request headers into the JSON body of the request.',
   spec,
   results: ['jsonEncodeDecodeErr', 'bodyReadErr'],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

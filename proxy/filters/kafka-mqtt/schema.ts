@@ -25,6 +25,7 @@ export const kafkaMqttSchema = defineFilterSchema({
     sasl: kafkaSasl.optional(),
   }),
   results: ['getDataFailed', 'sendErr'],
+  role: 'forwarder',
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',

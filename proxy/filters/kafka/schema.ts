@@ -20,6 +20,7 @@ export const kafkaSchema = defineFilterSchema({
   description: 'Sends the body of the request to Kafka.',
   spec,
   results: ['parseErr', 'sendErr'],
+  role: 'forwarder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

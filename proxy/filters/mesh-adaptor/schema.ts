@@ -23,6 +23,7 @@ export const meshAdaptorSchema = defineFilterSchema({
   description: 'Marks the requests of a canary with a header.',
   spec,
   results: [],
+  role: 'adaptor',
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',

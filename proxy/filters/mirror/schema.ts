@@ -31,6 +31,7 @@ export const mirrorSchema = defineFilterSchema({
   description: 'Sends a copy of the request to a pool and discards its response.',
   spec,
   results: [],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

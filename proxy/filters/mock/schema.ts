@@ -39,6 +39,9 @@ export const mockSchema = defineFilterSchema({
   spec,
   results: ['mocked'],
   answers: ['mocked'],
+  role: 'responder',
+  neverPasses: ({ rules }) =>
+    rules.some(({ match }) => !match.path && !match.pathPrefix && Object.keys(match.headers).length === 0),
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

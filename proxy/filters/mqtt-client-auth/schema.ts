@@ -23,6 +23,7 @@ export const mqttClientAuthSchema = defineFilterSchema({
       .meta({ protects: true }),
   }),
   results: ['AuthFail'],
+  role: 'guard',
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',

@@ -39,7 +39,9 @@ const spec = z.strictObject({
   skipUserInfo: flag('Passes on only the claims of the ID token, without asking the UserInfo endpoint.').optional(),
   sessionDuration: durationField(
     'How long a login lasts. With 0s, as long as its tokens are valid or can be refreshed, up to 7 days of refreshes.',
-  ).default('0s'),
+  )
+    .default('0s')
+    .meta({ restricts: true }),
   authorizationParams: map(
     text('Value.', 2048),
     32,
@@ -60,6 +62,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
   description: 'Redirects users without a session to log in with OpenID Connect or OAuth 2.',
   spec,
   results: ['oidcFiltered'],
+  role: 'guard',
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

@@ -7,15 +7,17 @@ import { sourced } from '#proxy/primitives/sourced-text.ts';
 
 const spec = z.strictObject({
   defaultStatus: statusCode('Status code of a refusal.', 200).default(403),
-  includedHeaders: text('Request headers that the policy can see, separated by commas.', 4096).default(''),
-  readBody: flag('Lets the policy see the request body, of up to 4 MiB.').default(false),
+  includedHeaders: text('Request headers that the policy can see, separated by commas.', 4096)
+    .default('')
+    .meta({ restricts: true }),
+  readBody: flag('Lets the policy see the request body, of up to 4 MiB.').default(false).meta({ restricts: true }),
   policy: sourced(
     requiredText(
       'Rego policy of package `http` with a rule `allow`. `valueFrom` may also refer to a bundle from `opa build -t wasm -e http/allow`.',
       262_144,
     ),
     { secrets: true },
-  ),
+  ).meta({ restricts: true }),
 });
 
 export const opaFilterSchema = defineFilterSchema({
@@ -23,6 +25,7 @@ export const opaFilterSchema = defineFilterSchema({
   description: 'Refuses requests that a Rego policy does not allow.',
   spec,
   results: ['opaDenied'],
+  role: 'guard',
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

@@ -32,7 +32,9 @@ const policySchema = z
       'Also limits the requests in progress on each proxy, until their response or tunnel ends.',
       1,
       1_000_000_000,
-    ).optional(),
+    )
+      .optional()
+      .meta({ restricts: true }),
     group: requiredText(
       'Policies with the same group and the same limits share their counters, in all pipelines of the namespace.',
       512,
@@ -42,6 +44,7 @@ const policySchema = z
         description:
           'Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.',
         protects: true,
+        restricts: true,
       })
       .optional(),
   })
@@ -49,7 +52,7 @@ const policySchema = z
 
 const spec = z.strictObject({
   policies: list(policySchema, 1000, 'Rate limits by name.').default([]),
-  defaultPolicyRef: text('Policy for entries of `urls` without `policyRef`.', 256).optional(),
+  defaultPolicyRef: text('Policy for entries of `urls` without `policyRef`.', 256).optional().meta({ restricts: true }),
   urls: list(
     z.strictObject({
       methods: methodList('Methods to match; empty matches any.').default([]),
@@ -60,7 +63,7 @@ const spec = z.strictObject({
     'Requests to limit. The first matching entry applies; each entry has its own counter. Requests that match no entry are not limited.',
   )
     .min(1)
-    .meta({ protects: true }),
+    .meta({ protects: true, restricts: true }),
   exemptIPs: list(
     cidrField('An address or network.'),
     10_000,
@@ -82,6 +85,8 @@ export const rateLimiterSchema = defineFilterSchema({
   spec,
   results: ['rateLimited'],
   events: ['refused', 'delayed', 'crowded', 'anonymous'],
+  role: 'guard',
+  selectors: ({ urls }) => urls,
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -36,6 +36,8 @@ export const redirectorV2Schema = defineFilterSchema({
   }),
   results: ['redirected'],
   answers: ['redirected'],
+  role: 'responder',
+  neverPasses: ({ always }) => always === true,
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -22,6 +22,7 @@ export const redirectorSchema = defineFilterSchema({
   }),
   results: ['redirected'],
   answers: ['redirected'],
+  role: 'responder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

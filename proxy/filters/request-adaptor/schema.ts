@@ -75,6 +75,8 @@ export const requestAdaptorSchema = defineFilterSchema({
   description: 'Changes the method, host, path, headers or body of a request, and can sign it.',
   spec,
   results: ['decompressFailed', 'compressFailed', 'signFailed', 'buildErr'],
+  role: 'adaptor',
+  changesPath: ({ method, path, template }) => Boolean(method) || path !== undefined || Boolean(template),
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

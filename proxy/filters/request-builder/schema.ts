@@ -14,6 +14,8 @@ export const requestBuilderSchema = defineFilterSchema({
     ...templateFields,
   }),
   results: ['buildErr'],
+  role: 'adaptor',
+  changesPath: () => true,
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

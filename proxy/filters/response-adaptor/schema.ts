@@ -32,6 +32,7 @@ export const responseAdaptorSchema = defineFilterSchema({
     ...templateFields,
   }),
   results: ['responseNotFound', 'compressFailed', 'decompressFailed', 'buildErr'],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -14,6 +14,7 @@ export const responseBuilderSchema = defineFilterSchema({
     ...templateFields,
   }),
   results: ['buildErr'],
+  role: 'responder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

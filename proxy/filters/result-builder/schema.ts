@@ -12,6 +12,7 @@ export const resultBuilderSchema = defineFilterSchema({
   description: 'Builds a result for `jumpIf` from a template.',
   spec: z.strictObject(templateFields),
   results: ['unknown', 'buildErr', ...builtResults],
+  role: 'adaptor',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -38,6 +38,7 @@ export const simpleHttpProxySchema = defineFilterSchema({
   description: 'Forward proxy: sends each request to the server that its own URL names.',
   spec,
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout'],
+  role: 'forwarder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

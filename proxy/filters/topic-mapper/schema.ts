@@ -45,6 +45,7 @@ export const topicMapperSchema = defineFilterSchema({
   description: 'Maps the topic of an MQTT message to a topic and headers for Kafka.',
   spec,
   results: ['MQTTTopicMapFailed'],
+  role: 'adaptor',
   status: 'beta',
   untrusted: 'yes',
   since: '0.1.0',

@@ -38,7 +38,8 @@ export const basicAuthSchema = z.strictObject({
   ).optional(),
   realm: text('Name that browsers show when they ask for a password. If it is empty, they do not ask.', 128)
     .refine((realm) => /^[ !#-[\]-~]*$/.test(realm), { error: 'an ASCII text without quotes and backslashes' })
-    .default(defaultRealm),
+    .default(defaultRealm)
+    .meta({ restricts: false }),
   ldap: ldapSchema.meta({ description: 'Directory that checks the passwords.' }).optional(),
 });
 

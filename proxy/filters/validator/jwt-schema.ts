@@ -41,7 +41,9 @@ export const jwtSchema = z.strictObject({
   ).optional(),
   cookieName: text(
     'Cookie that contains the token. If a request does not have it, the token is read from `Authorization`.',
-  ).optional(),
+  )
+    .optional()
+    .meta({ restricts: false }),
   issuer: text('Required issuer (claim `iss`).', 2048).optional(),
   audiences: list(requiredText('Audience.', 2048), 64, 'Accepted audiences (claim `aud`). Empty accepts any.').default(
     [],
@@ -51,7 +53,9 @@ export const jwtSchema = z.strictObject({
     64,
     'Conditions on other claims, by name. Use dots for nested claims, as in `realm_access.roles`.',
   ).default({}),
-  clockTolerance: durationField("Maximum difference between the issuer's clock and ours.").default('0s'),
+  clockTolerance: durationField("Maximum difference between the issuer's clock and ours.")
+    .default('0s')
+    .meta({ restricts: false }),
 });
 
 export type JwtSpec = z.infer<typeof jwtSchema>;

@@ -12,13 +12,17 @@ import { checkUserData, checkUserFile } from './user-lists.ts';
 import { valuesSchema } from './values-schema.ts';
 
 const spec = z.strictObject({
-  headers: map(valuesSchema, 64, 'Required headers, by name.').meta({ protects: true }).optional(),
-  jwt: jwtSchema.meta({ description: 'Requires a valid JSON Web Token.', protects: true }).optional(),
+  headers: map(valuesSchema, 64, 'Required headers, by name.').meta({ protects: true, restricts: true }).optional(),
+  jwt: jwtSchema.meta({ description: 'Requires a valid JSON Web Token.', protects: true, restricts: true }).optional(),
   signature: signerSchema
-    .meta({ description: 'Requires a valid signature of the request.', protects: true })
+    .meta({ description: 'Requires a valid signature of the request.', protects: true, restricts: true })
     .optional(),
-  oauth2: oauth2Schema.meta({ description: 'Requires a valid OAuth 2 access token.', protects: true }).optional(),
-  basicAuth: basicAuthSchema.meta({ description: 'Requires a user name and password.', protects: true }).optional(),
+  oauth2: oauth2Schema
+    .meta({ description: 'Requires a valid OAuth 2 access token.', protects: true, restricts: true })
+    .optional(),
+  basicAuth: basicAuthSchema
+    .meta({ description: 'Requires a user name and password.', protects: true, restricts: true })
+    .optional(),
 });
 
 export const validatorSchema = defineFilterSchema({
@@ -27,6 +31,7 @@ export const validatorSchema = defineFilterSchema({
   spec,
   results: ['invalid'],
   events: ['unavailable'],
+  role: 'guard',
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

@@ -54,7 +54,9 @@ const webSocketPoolSchema = z
       'Maximum size in bytes of a message from the client. -1 disables the limit.',
       -1,
       mostBytes,
-    ).default(usualSize),
+    )
+      .default(usualSize)
+      .meta({ restricts: true }),
     serverMaxMsgSize: integer(
       'Maximum size in bytes of a message from the server. -1 disables the limit.',
       -1,
@@ -66,7 +68,9 @@ const webSocketPoolSchema = z
       }),
       64,
       'Hosts of websites whose pages may connect, besides the requested host itself. With `://` a pattern includes the scheme.',
-    ).default([]),
+    )
+      .default([])
+      .meta({ restricts: true }),
     insecureSkipVerify: flag('Lets pages of all websites connect. Certificates are not affected.').default(false),
     healthCheck: webSocketHealthCheckSchema.optional(),
     ...commonPoolFields,
@@ -89,6 +93,7 @@ export const webSocketProxySchema = defineFilterSchema({
   description: 'Carries WebSockets to a server of a pool, and limits their messages and the websites that may connect.',
   spec,
   results: ['internalError', 'clientError', 'serverError'],
+  role: 'forwarder',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

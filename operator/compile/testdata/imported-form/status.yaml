@@ -4,6 +4,12 @@ HTTPServer/default/web:
     - >-
       warning TlsNotVerified spec.rules[0].paths[2].backendPool: certificates of these servers are not verified, as in
       Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA
+    - >-
+      warning RouteNeverMatches spec.rules[0].paths[1]: this path gets no requests, because earlier paths such as
+      rules[0].paths[0] (any path) match all of them; move it up, or narrow those paths
+    - >-
+      warning RouteNeverMatches spec.rules[0].paths[2]: this path gets no requests, because earlier paths such as
+      rules[0].paths[0] (any path) match all of them; move it up, or narrow those paths
 Pipeline/default/checked: Accepted, ResolvedRefs, Programmed
 Pipeline/default/plain:
   conditions: Accepted, ResolvedRefs, Programmed

@@ -5,6 +5,9 @@ HTTPServer/default/web:
     - >-
       error UnknownPolicy spec.rules[0].paths[1].backendPool.retryPolicy: again is not a policy of this pipeline; add
       it to `resilience` or correct the name
+    - >-
+      warning RouteNeverMatches spec.rules[0].paths[1]: this path gets no requests, because earlier paths such as
+      rules[0].paths[0] (any path) match all of them; move it up, or narrow those paths
 Pipeline/default/api:
   conditions: Accepted False UnknownPolicy, ResolvedRefs, Programmed False Refused
   findings:

@@ -1,0 +1,42 @@
+// Warns about filters of a Pipeline or GlobalFilter that never run, or that can only refuse a request when a server
+// already has it. The pipeline is served anyway.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { FlowContent } from './flow.ts';
+import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
+import type { Place } from './references.ts';
+
+/** `after`: the `afterPipeline` of a GlobalFilter, which runs when the route has been served. */
+export type Stage = 'before' | 'main' | 'after';
+
+interface Pipeline {
+  readonly flow: FlowContent;
+  /** The names in `filters`, in order. */
+  readonly names: readonly string[];
+  readonly filters: ReadonlyMap<string, KnownFilter>;
+  readonly stage: Stage;
+}
+
+export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object, path }: Place): Diagnostic[] {
+  const visited = Map.groupBy(walkFlow(flow, filters, stage === 'after' ? facts.served : 0), ({ name }) => name);
+  return names.flatMap((name, index) => {
+    const at = `${path}.filters[${index}]`;
+    const visits = visited.get(name);
+    if (visits === undefined) {
+      const message = namesIn(flow).includes(name)
+        ? `filter ${name} never runs, because every request ends or jumps before it; move it up, or lead a \`jumpIf\` to it`
+        : `filter ${name} never runs, because \`flow\` does not name it; add \`{filter: ${name}}\` to \`flow\``;
+      return [diagnostic('FilterNeverRuns', object, at, message)];
+    }
+    if (!visits.every(isLateGuard)) return [];
+    const remedy = stage === 'after' ? 'move it to `beforePipeline`' : 'run it before the filter that calls the server';
+    const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
+    return [diagnostic('FilterRefusesTooLate', object, at, message)];
+  });
+}
+
+/** A guard between two servers protects the second. A guard of packets also protects the broker, which acts last. */
+function isLateGuard({ filter, facts: known, serverFollows }: Visit): boolean {
+  if (filter?.schema.role !== 'guard' || serverFollows) return false;
+  return (known & (filter.schema.forPackets ? facts.delivered : facts.served)) !== 0;
+}

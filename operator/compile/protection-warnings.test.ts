@@ -1,0 +1,305 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { loadAll } from 'js-yaml';
+import { describe, expect, it } from 'vitest';
+import { protectionDiagnostics } from '#proxy/contract/diagnostics/protection.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { isMapping } from '#proxy/primitives/mapping.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { readDocument } from '#operator/sources/documents.ts';
+import { objectsFromYaml } from '#test/support/objects.ts';
+import { compile, createCompiler } from './compile.ts';
+
+type Spec = Record<string, unknown>;
+
+function object(kind: string, name: string, spec: Spec): RawObject {
+  const metadata = { createdAt: '', generation: 1, labels: {}, annotations: {}, location: '', imported: false };
+  return { kind, namespace: 'default', name, ...metadata, spec };
+}
+
+/** Code and path of each finding. None may be an error, because the objects must be served. */
+function warnings(...objects: RawObject[]): string[] {
+  const found = [...compile(objects).diagnostics.values()].flat();
+  expect(found.filter(({ severity }) => severity === 'error')).toEqual([]);
+  return found.map(({ code, path }) => `${code} ${path.replace(/^spec\./, '')}`);
+}
+
+const proxy = { kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test' }] }] };
+const key = { kind: 'Validator', headers: { Key: { values: ['a'] } } };
+const limiter = (urls: Spec[], policy: Spec = { limitRefreshPeriod: '1s' }): Spec => ({
+  kind: 'RateLimiter',
+  policies: [{ name: 'p', ...policy }],
+  defaultPolicyRef: 'p',
+  urls,
+});
+const catalogue: Record<string, Spec> = {
+  proxy,
+  backup: proxy,
+  key,
+  shared: { filterRef: { name: 'key' } },
+  mock: { kind: 'Mock', rules: [{ match: {}, code: 200 }] },
+  health: { kind: 'Mock', rules: [{ match: { path: '/health' }, code: 200 }] },
+  build: { kind: 'ResponseBuilder', template: 'statusCode: 200' },
+  header: { kind: 'RequestAdaptor', header: { set: { A: 'a' } } },
+  move: { kind: 'RequestAdaptor', path: { addPrefix: '/login' } },
+  limit: limiter([{ url: { prefix: '/login' } }]),
+  ban: { kind: 'ConnectControl', bannedClients: ['a'] },
+  kafka: { kind: 'KafkaMQTT', backend: ['a.test:9092'], topic: { default: 't' } },
+};
+
+function flowOf(names: string, flow: (string | Spec)[] = []): Spec {
+  const filters = names.split(' ').map((name) => ({ name, ...catalogue[name] }));
+  return { filters, flow: flow.map((node) => (typeof node === 'string' ? { filter: node } : node)) };
+}
+
+const inside = (filter: string, namespace: string): Spec => ({ filter, namespace });
+const parallel = (...branches: Spec[][]): Spec => ({ parallel: { branches } });
+const jump = (filter: string, jumpIf: Spec): Spec => ({ filter, jumpIf });
+const server = (rules: Spec[], more: Spec = {}): RawObject => object('HTTPServer', 'web', { port: 80, rules, ...more });
+
+describe('the flow of a pipeline', () => {
+  const never = ['FilterNeverRuns filters[0]'];
+  const late = ['FilterRefusesTooLate filters[0]'];
+  it.each<[string, string, (string | Spec)[], string[]]>([
+    ['a filter that it does not name', 'key proxy', ['proxy'], never],
+    ['a Filter object that it does not name', 'shared proxy', ['proxy'], never],
+    ['a filter after END', 'key proxy', ['proxy', 'END', 'key'], never],
+    [
+      'a filter that every request jumps over',
+      'key header proxy',
+      [jump('header', { '': 'proxy' }), 'key', 'proxy'],
+      never,
+    ],
+    ['a filter after a Mock for all requests', 'key mock', ['mock', 'key'], never],
+    [
+      'a branch that ends before a filter',
+      'key proxy',
+      [parallel([{ filter: 'END' }, inside('key', 'a')]), 'proxy'],
+      never,
+    ],
+    ['a filter after a Mock for some requests', 'key health proxy', ['health', 'key', 'proxy'], []],
+    [
+      'a filter that only a jump reaches',
+      'build key proxy',
+      [jump('key', { invalid: 'build' }), 'proxy', 'END', 'build'],
+      [],
+    ],
+    ['a guard after the server', 'key proxy', ['proxy', 'key'], late],
+    ['a guard after the server, without `flow`', 'proxy shared', [], ['FilterRefusesTooLate filters[1]']],
+    ['a guard beside the server', 'key proxy', [parallel([inside('key', 'a')], [inside('proxy', 'b')])], late],
+    ['a guard after an aggregation', 'key proxy build', [parallel([inside('proxy', 'a')]), 'build', 'key'], late],
+    ['a guard of packets after Kafka', 'ban kafka', ['kafka', 'ban'], late],
+    ['a guard of packets after a lookup', 'ban proxy', ['proxy', 'ban'], []],
+    ['a guard after a lookup', 'key proxy', [inside('proxy', 'auth'), 'key'], []],
+    [
+      'a guard before a second server',
+      'limit proxy backup',
+      [jump('proxy', { '': 'END', timeout: 'limit' }), 'limit', 'backup'],
+      [],
+    ],
+    ['a guard that runs before and after', 'key proxy', ['key', 'proxy', 'key'], []],
+    ['guards alone, which another object may put before a route', 'key limit', [], []],
+  ])('with %s', (_, names, flow, expected) => {
+    expect(warnings(object('Pipeline', 'a', flowOf(names, flow)), object('Filter', 'key', key))).toEqual(expected);
+  });
+
+  it('is checked on both sides of a GlobalFilter', () => {
+    const spec = { beforePipeline: flowOf('key limit', ['limit']), afterPipeline: flowOf('key') };
+    expect(warnings(object('GlobalFilter', 'a', spec))).toEqual([
+      'FilterNeverRuns beforePipeline.filters[0]',
+      'FilterRefusesTooLate afterPipeline.filters[0]',
+    ]);
+  });
+
+  it("is checked in Easegress's own form", () => {
+    const text = JSON.stringify({ kind: 'Pipeline', name: 'a', ...flowOf('key mock', ['mock']) });
+    expect(warnings(...objectsFromYaml(text))).toEqual(never);
+  });
+});
+
+describe('the backend of a route', () => {
+  const at = 'rules[0].paths[0].backend';
+  const routed = (...paths: Spec[]): RawObject => server([{ paths: paths.map((path) => ({ backend: 'a', ...path })) }]);
+
+  it('must respond, unless a GlobalFilter does', () => {
+    const guards = object('Pipeline', 'a', flowOf('key header'));
+    expect(warnings(routed({}), guards)).toEqual([`PipelineNeverResponds ${at}`]);
+    const global = object('GlobalFilter', 'g', { afterPipeline: flowOf('proxy') });
+    expect(warnings(server([{ paths: [{ backend: 'a' }] }], { globalFilter: 'g' }), guards, global)).toEqual([]);
+  });
+
+  it('must respond for an HTTPRoute, but a filter of the route need not', () => {
+    const ref = (name: string): string => `{ group: easegress.megaease.com, kind: Pipeline, name: ${name} }`;
+    const head = 'apiVersion: gateway.networking.k8s.io/v1';
+    const objects = objectsFromYaml(
+      [
+        `{ ${head}, kind: GatewayClass, metadata: { name: c }, spec: { controllerName: megaease.com/ingress-controller } }`,
+        `{ ${head}, kind: Gateway, metadata: { name: g }, spec: { gatewayClassName: c, listeners: [{ name: l, port: 80, protocol: HTTP }] } }`,
+        `{ ${head}, kind: HTTPRoute, metadata: { name: r }, spec: { parentRefs: [{ name: g }], rules: [
+          { matches: [{ path: { value: /a } }], backendRefs: [${ref('guards')}] },
+          { filters: [{ type: ExtensionRef, extensionRef: ${ref('guards')} }], backendRefs: [${ref('a')}] }] } }`,
+      ].join('\n---\n'),
+    );
+    const pipelines = [object('Pipeline', 'guards', flowOf('key')), object('Pipeline', 'a', flowOf('proxy'))];
+    expect(warnings(...objects, ...pipelines)).toEqual(['PipelineNeverResponds rules[0].backendRefs[0].name']);
+  });
+
+  it.each<[boolean, Spec, Spec[]]>([
+    [false, { url: { prefix: '/api' } }, [{ pathPrefix: '/v1' }]],
+    [false, { url: { exact: '/login' } }, [{ pathPrefix: '/api' }]],
+    [false, { url: { regex: '^/api/.+' } }, [{ pathRegexp: '^/v[0-9]/' }]],
+    [false, { url: { prefix: 'api' } }, [{}]],
+    [false, { url: { prefix: '/' }, methods: ['POST'] }, [{ methods: ['GET'] }]],
+    [false, { url: { prefix: '/api' } }, [{ pathPrefix: '/api', rewriteTarget: '/v2' }]],
+    [false, { url: { prefix: '/api/login' } }, [{ pathPrefix: '/api/', rewriteTarget: '/' }]],
+    [true, { url: { prefix: '/login' } }, [{ pathPrefix: '/api/', rewriteTarget: '/' }]],
+    [true, { url: { prefix: '/api/v2/a' } }, [{ pathPrefix: '/api', rewriteTarget: '/api/v2' }]],
+    [true, { url: { prefix: '/new' } }, [{ pathRegexp: '^/old/(.*)', rewriteTarget: '/$1' }]],
+    [true, { url: { prefix: '/api' } }, [{ pathPrefix: '/v1' }, { path: '/api/a' }]],
+    [true, { url: { regex: 'login' } }, [{ pathPrefix: '/api' }]],
+    [true, { url: { exact: '/api/a' } }, [{ pathPrefix: '/api' }]],
+  ])('is limited (%j) by %j behind %j', (applies, url, paths) => {
+    const filters = [
+      { name: 'limit', ...limiter([url]) },
+      { name: 'proxy', ...proxy },
+    ];
+    const expected = applies ? [] : [`LimitNeverApplies ${at}`];
+    expect(warnings(routed(...paths), object('Pipeline', 'a', { filters }))).toEqual(expected);
+  });
+
+  it('may change the path before its limit, and the finding follows edits of the pipeline', () => {
+    const compiler = createCompiler();
+    const codes = (...objects: RawObject[]): string[] => {
+      compiler.update(objects.map((each) => ({ type: 'upsert', object: each })));
+      return [...compiler.diagnostics().values()].flat().map(({ code }) => code);
+    };
+    const pipeline = (names: string): RawObject => object('Pipeline', 'a', flowOf(names));
+    expect(codes(routed({ pathPrefix: '/api' }), pipeline('header limit proxy'))).toEqual(['LimitNeverApplies']);
+    expect(codes(pipeline('move limit proxy'))).toEqual([]);
+  });
+});
+
+describe('a rate limit', () => {
+  it.each<[Spec, string[]]>([
+    [{ limitForPeriod: 5 }, ['WeakDefault policies[0]']],
+    [{}, ['WeakDefault policies[0]']],
+    [{ limitForPeriod: 5, limitRefreshPeriod: '10ms' }, []],
+    [{ maxConcurrent: 5 }, []],
+  ])('with the policy %j gets %j', (policy, expected) => {
+    expect(warnings(object('Filter', 'a', limiter([{ url: { prefix: '/' } }], policy)))).toEqual(expected);
+  });
+
+  it('needs a period as a resilience policy too', () => {
+    const filters = [{ name: 'proxy', kind: 'Proxy', pools: [{ ...proxy.pools[0], rateLimiterPolicy: 'r' }] }];
+    const resilience = [{ name: 'r', kind: 'RateLimiter', limitForPeriod: 5 }];
+    expect(warnings(object('Pipeline', 'a', { filters, resilience }))).toEqual(['WeakDefault resilience[0]']);
+  });
+});
+
+describe('the order of paths', () => {
+  const ipFilter = { allowIPs: ['192.0.2.0/24'] };
+  const ops = { pathPrefix: '/ops', ipFilter };
+  const all = { pathPrefix: '/' };
+  const bypassed = ['AddressListBypassed rules[0].paths[0].ipFilter'];
+  const pipelines = ['a', 'b'].map((name) => object('Pipeline', name, flowOf('proxy')));
+  const rule = (paths: Spec[], more: Spec = {}): Spec => ({
+    paths: paths.map((path) => ({ backend: 'a', ...path })),
+    ...more,
+  });
+
+  it.each<[string, Spec[], string[]]>([
+    ['a list before a wider path', [rule([ops, all])], bypassed],
+    ['a list before a rule for any host', [rule([ops], { host: 'a.test' }), rule([{}])], bypassed],
+    [
+      'a list before a path that only blocks a few',
+      [rule([ops, { ipFilter: { blockIPs: ['203.0.113.1'] } }])],
+      bypassed,
+    ],
+    [
+      'the list of a rule before a wildcard',
+      [rule([{ path: '/a' }, all], { host: 'ops.a.test', ipFilter }), rule([all], { host: '*.a.test' })],
+      ['AddressListBypassed rules[0].ipFilter'],
+    ],
+    ['a list before another backend', [rule([ops, { ...all, backend: 'b' }])], []],
+    ['a list whose refused clients are caught', [rule([ops, { pathPrefix: '/ops', backend: 'b' }, all])], []],
+    ['a list with an exception', [rule([ops, { pathPrefix: '/ops/health' }, { ...all, methods: ['GET'] }])], []],
+    ['a list that selects a header', [rule([{ ...ops, setHeaders: { Internal: 'yes' } }, all])], []],
+    ['the same list twice', [rule([ops, { ...all, ipFilter }])], []],
+    ['a list before another host', [rule([ops], { host: 'a.test' }), rule([all], { host: 'b.test' })], []],
+    ['a path after a wider one', [rule([all, ops])], ['RouteNeverMatches rules[0].paths[1]']],
+    ['a path after an expression', [rule([{ pathRegexp: '^/o.*' }, ops])], ['RouteNeverMatches rules[0].paths[1]']],
+    [
+      'a rule after a wider one',
+      [rule([all]), rule([ops, { path: '/b' }], { host: 'a.test' })],
+      ['RouteNeverMatches rules[1]'],
+    ],
+    ['a path after one with a condition', [rule([{ ...all, headers: [{ key: 'A', values: ['a'] }] }, ops])], []],
+  ])('with %s', (_, rules, expected) => {
+    expect(warnings(server(rules), ...pipelines)).toEqual(expected);
+  });
+
+  it('is checked again after an edit of another rule', () => {
+    const compiler = createCompiler();
+    const codes = (first: Spec): string[] => {
+      const edited = server([rule([first]), rule([ops], { host: 'a.test' })]);
+      compiler.update([edited, ...pipelines].map((each) => ({ type: 'upsert', object: each })));
+      return [...compiler.diagnostics().values()].flat().map(({ code }) => code);
+    };
+    expect([{ path: '/a' }, all, { path: '/b' }].map(codes)).toEqual([[], ['RouteNeverMatches'], []]);
+  });
+
+  it('does not hide a path in a rule of RadixTree, but opens its list', () => {
+    const rules = [rule([{ path: '/*' }, { path: '/ops/*', ipFilter }])];
+    expect(warnings(server(rules, { routerKind: 'RadixTree' }), ...pipelines)).toEqual([
+      'AddressListBypassed rules[0].paths[1].ipFilter',
+    ]);
+  });
+});
+
+describe('a misspelt field', () => {
+  const jwt = { algorithm: 'HS256', secret: 'ab'.repeat(32) };
+  const path = (fields: Spec): RawObject => server([{ paths: [{ backendPool: proxy.pools[0], ...fields }] }]);
+  const filter = (spec: Spec): RawObject => object('Filter', 'a', spec);
+
+  it.each<[string, RawObject]>([
+    ['MisspeltRestriction jwt.audience', filter({ kind: 'Validator', jwt: { ...jwt, audience: ['a'] } })],
+    ['MisspeltRestriction oauth2.jwt.isuer', filter({ kind: 'Validator', oauth2: { jwt: { ...jwt, isuer: 'a' } } })],
+    ['MisspeltRestriction audiences', filter({ kind: 'Validator', jwt, audiences: ['a'] })],
+    ['MisspeltRestriction allowOrigins', filter({ kind: 'CORSAdaptor', allowOrigins: ['https://a.test'] })],
+    ['MisspeltRestriction rules[0].paths[0].pathPrefx', path({ pathPrefx: '/a' })],
+    ['MisspeltRestriction rules[0].paths[0].method', path({ method: ['GET'] })],
+    ['UnknownField jwt.cookeName', filter({ kind: 'Validator', jwt: { ...jwt, cookeName: 'a' } })],
+    ['UnknownField rules[0].paths[0].rewriteTraget', path({ rewriteTraget: '/a' })],
+  ])('is %s', (expected, misspelt) => {
+    expect(warnings(misspelt)).toEqual([expected]);
+  });
+});
+
+/** Pages also show filters and specs on their own. */
+function objectsIn(document: unknown): readonly RawObject[] {
+  if (Array.isArray(document)) return [object('Pipeline', 'a', { filters: document })];
+  if (!isMapping(document)) return [];
+  if (filterSchemas.has(String(document['kind']))) return objectsIn([{ name: 'a', ...document }]);
+  if ('kind' in document) return readDocument(document, '').objects;
+  const spec = isMapping(document['spec']) ? document['spec'] : document;
+  return [object('Pipeline', 'a', spec), object('HTTPServer', 'a', { port: 80, ...spec })].filter(
+    ({ kind }) => (kind === 'Pipeline' ? 'filters' : 'rules') in spec,
+  );
+}
+
+it('finds nothing in the samples and in the manual', () => {
+  const root = join(import.meta.dirname, '../..');
+  const read = (file: string): string => readFileSync(join(root, file), 'utf8');
+  const samples = globSync('config/*sample*/**/*.yaml', { cwd: root }).map((file) => [file, read(file)] as const);
+  const pages = globSync(['README.md', 'docs/*.md', 'proxy/filters/*/README.md'], { cwd: root }).flatMap((file) =>
+    [...read(file).matchAll(/^```yaml.*\n([^]*?)^```/gm)].map(([, text = '']) => [file, text] as const),
+  );
+  const found = [...samples, ...pages].flatMap(([file, text]) =>
+    [...compile(loadAll(text).flatMap(objectsIn)).diagnostics.values()]
+      .flat()
+      .filter(({ code }) => code in protectionDiagnostics)
+      .map(({ code, path }) => `${file}: ${code} ${path}`),
+  );
+  expect(samples.length).toBeGreaterThan(20);
+  expect(found).toEqual([]);
+});

@@ -1,0 +1,55 @@
+// The part of the catalogue (diagnostics.ts) about protections that have no effect. The objects are served anyway.
+
+export const protectionDiagnostics = {
+  MisspeltRestriction: {
+    severity: 'warning',
+    title: 'Misspelt field that restricts',
+    cause:
+      'There is no such field here, but it resembles one that restricts requests, such as `audiences` or `pathPrefix`. The object is served without the restriction, and `easegress validate` exits with 1.',
+    remedy: 'Use the field, or the place, that the message suggests.',
+  },
+  WeakDefault: {
+    severity: 'warning',
+    title: 'Default hardly restricts',
+    cause: 'A field is missing, and its default allows far more than most people expect.',
+    remedy: 'Set the field. If you want the default, write it out.',
+  },
+  FilterNeverRuns: {
+    severity: 'warning',
+    title: 'Filter never runs',
+    cause: 'The flow does not name the filter, or every request ends or jumps before it.',
+    remedy: 'Put the filter into `flow`, at a place that requests reach.',
+  },
+  FilterRefusesTooLate: {
+    severity: 'warning',
+    title: 'Filter refuses too late',
+    cause: 'The filter only runs when a server already has the request, so the server also acts on refused requests.',
+    remedy: 'Move the filter before the one that calls the server. In a GlobalFilter, use `beforePipeline`.',
+  },
+  PipelineNeverResponds: {
+    severity: 'warning',
+    title: 'Pipeline never responds',
+    cause: 'The backend of a route only checks or changes requests. Those that it accepts get 503.',
+    remedy: 'Add a filter that responds, such as a `Proxy`, to the flow of the pipeline.',
+  },
+  LimitNeverApplies: {
+    severity: 'warning',
+    title: 'Rate limit matches no request of its routes',
+    cause: 'No entry of `urls` matches the paths and methods that the server sends to the pipeline.',
+    remedy: 'Correct `urls`. The limit sees the path after `rewriteTarget`.',
+  },
+  AddressListBypassed: {
+    severity: 'warning',
+    title: 'Refused addresses reach the backend anyway',
+    cause:
+      'A client that the `ipFilter` of a rule or path refuses is tried on the other paths, and one of them takes it to the same backend.',
+    remedy:
+      'Add a path with the same conditions right after it, whose pipeline answers 403. Or give the other path the same `ipFilter`.',
+  },
+  RouteNeverMatches: {
+    severity: 'warning',
+    title: 'Rule or path gets no requests',
+    cause: 'The first match handles a request, and earlier paths match all requests of this one.',
+    remedy: 'Move it before the path that the message names, or narrow that path.',
+  },
+} as const;
