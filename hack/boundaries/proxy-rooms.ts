@@ -100,7 +100,16 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     packages: ['ldapts'],
   },
   'proxy/filters/kafka-producer.ts': {
-    rooms: ['proxy/filters/kafka-batches.ts', 'proxy/filters/kafka-security.ts', 'proxy/pipeline'],
+    rooms: [
+      'proxy/filters/kafka-brokers.ts',
+      'proxy/filters/kafka-connections.ts',
+      'proxy/filters/kafka-security.ts',
+      'proxy/pipeline',
+    ],
+    packages: ['@platformatic/kafka'],
+  },
+  'proxy/filters/kafka-connections.ts': {
+    rooms: ['proxy/filters/kafka-brokers.ts', 'proxy/filters/kafka-security.ts', 'proxy/pipeline'],
     packages: ['@platformatic/kafka'],
   },
   'proxy/filters/oidc-adaptor/provider.ts': {

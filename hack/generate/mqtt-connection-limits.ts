@@ -33,8 +33,8 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
       '[further packets are refused](mqtt-pipelines.md#verdicts)',
     ],
     [
-      'messages that wait in a KafkaMQTT filter',
-      size(mostHeld),
+      'messages that wait in a Kafka or KafkaMQTT filter',
+      `${size(mostHeld)}; up to as much again while some partitions are stalled`,
       'none',
       'further messages are refused; `easegress_filter_events_total` with the event `full`',
     ],

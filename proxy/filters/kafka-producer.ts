@@ -1,158 +1,165 @@
-// Sends batches to the brokers with `@platformatic/kafka`, which is loaded on first use.
+// The three calls that a producer makes to Kafka brokers. Each is tried once; `kafka-batches.ts` decides what happens next.
+//
+// The Producer class of `@platformatic/kafka` is not used. It has one outcome for all messages of a call, repeats them for all
+// partitions when one fails, and rejects a topic as soon as one partition has no leader.
 
-import { once } from 'node:events';
-import { connect } from 'node:net';
-import type { Connection, MessageToProduce, Producer } from '@platformatic/kafka';
+import {
+  compatibilityPartitioner,
+  defaultPartitioner,
+  type MessageRecord,
+  NumericMap,
+  ProduceAcks,
+  ProtocolError,
+  protocolErrorsCodesById,
+} from '@platformatic/kafka';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import type { Message } from './kafka-batches.ts';
+import type { Brokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './kafka-brokers.ts';
+import { Connections, failureOf, responseOf } from './kafka-connections.ts';
 import type { Security } from './kafka-security.ts';
 
-const longestSendMs = 10_000;
-const patienceMs = 3000;
-/** Maximum age of partition metadata. It is also refreshed when a broker reports a change. */
-const metadataMs = 60_000;
-
-export interface Sender extends Disposable {
-  send(topic: string, messages: readonly Message[]): Promise<void>;
-}
-
-export interface SenderOptions extends Security {
+export interface ProducerOptions extends Security {
   readonly partitioner?: 'java' | undefined;
-  /** A message counts as sent when all in-sync replicas have it, not only the leader. */
-  readonly isDurable?: boolean;
+  /** A message counts as stored when all in-sync replicas have it, not only the leader. */
+  readonly isDurable: boolean;
 }
 
-export async function openSender(
-  brokers: readonly string[],
-  scope: FilterScope,
-  { tls, sasl, partitioner, isDurable = false }: SenderOptions = {},
-): Promise<Sender> {
-  const { outbound } = scope;
-  const targetOf = async (host: string, port: number): Promise<string> => {
-    outbound.checkHost(host);
-    // TLS needs the name, and its options take our resolver.
-    return tls === undefined ? await addressOf(host, port, outbound) : host;
-  };
-  const library = await import('@platformatic/kafka');
-  // Why the latest connection failed. The library retries beyond our timeout.
-  let fault = '';
-  const open = (): Producer => {
-    const producer = new library.Producer({
-      clientId: 'easegress',
-      bootstrapBrokers: brokers.map((address) => address.replace(/^:/, 'localhost:')),
-      connectTimeout: 2 * patienceMs,
-      requestTimeout: patienceMs,
-      timeout: patienceMs,
-      // A broker reports a topic as unknown while it creates it.
-      retries: 6,
-      retryDelay: (_client, _operation, attempt) => 50 * 2 ** attempt,
-      metadataMaxAge: metadataMs,
-      // Brokers decide whether they allow it.
-      autocreateTopics: true,
-      acks: isDurable ? library.ProduceAcks.ALL : library.ProduceAcks.LEADER,
-      ...(tls === undefined ? {} : { tls: { ...tls, lookup: outbound.lookup } }),
-      ...(sasl === undefined ? {} : { sasl }),
+const questionMs = 3000;
+/** Repeating a batch that only the leader confirms can write it twice, so a slow leader gets all the time there is. */
+const produceMs = { durable: 5000, leader: 10_000 };
+/** How long a leader waits for its replicas. It reads no other request of the connection meanwhile. */
+const replicationMs = { idempotent: 1000, other: 4000 };
+
+/** Errors that need more than a retry or a refusal. */
+const kinds: Readonly<Record<string, Failure['kind']>> = {
+  MESSAGE_TOO_LARGE: 'tooLarge',
+  RECORD_LIST_TOO_LARGE: 'tooLarge',
+  INVALID_RECORD: 'invalid',
+  // What brokers before 2.4 say instead, for example about a message without a key in a compacted topic.
+  CORRUPT_MESSAGE: 'invalid',
+  OUT_OF_ORDER_SEQUENCE_NUMBER: 'sequence',
+  UNKNOWN_PRODUCER_ID: 'sequence',
+  INVALID_PRODUCER_EPOCH: 'sequence',
+  INVALID_PRODUCER_ID_MAPPING: 'sequence',
+  PRODUCER_FENCED: 'sequence',
+  CLUSTER_AUTHORIZATION_FAILED: 'idempotence',
+  UNSUPPORTED_FOR_MESSAGE_FORMAT: 'idempotence',
+};
+
+export class Producer implements Brokers, Disposable {
+  private readonly bootstrap: readonly string[];
+  private readonly options: ProducerOptions;
+  /** Questions have their own connections, so that they do not wait behind batches. */
+  private readonly questions: Connections;
+  private readonly data: Connections;
+  /** Whom to ask, in this order: the bootstrap brokers and those that they name. */
+  private known: Set<string>;
+
+  constructor(bootstrap: readonly string[], outbound: FilterScope['outbound'], options: ProducerOptions) {
+    this.bootstrap = bootstrap.map((address) => address.replace(/^:/, 'localhost:'));
+    this.known = new Set(this.bootstrap);
+    this.options = options;
+    this.questions = new Connections(options, outbound, questionMs);
+    this.data = new Connections(options, outbound, options.isDurable ? produceMs.durable : produceMs.leader);
+  }
+
+  hash(key: Buffer): number {
+    const partitioner = this.options.partitioner === 'java' ? compatibilityPartitioner : defaultPartitioner;
+    return partitioner({ topic: '' }, key);
+  }
+
+  leaders(topic: string, askAnother: boolean): Promise<(string | null)[] | Failure> {
+    const [first] = this.known;
+    if (askAnother && first !== undefined) this.askLast(first);
+    return this.askAny(async (address) => {
+      const [connection, metadata] = await this.questions.open(address, 'Metadata');
+      // Brokers decide whether they allow creating the topic.
+      const { brokers, topics } = await responseOf(metadata(connection, [topic], true, false));
+      const addresses = new Map(
+        brokers.map(({ nodeId, host, port }) => [nodeId, `${host.includes(':') ? `[${host}]` : host}:${port}`]),
+      );
+      const current = new Set([...this.bootstrap, ...addresses.values()]);
+      this.known = new Set([...[...this.known].filter((each) => current.has(each)), ...current]);
+      const { errorCode = 0, partitions = [] } = topics[0] ?? {};
+      if (errorCode !== 0) return refusal(errorCode, `topic ${topic}`);
+      if (partitions.length === 0) return { kind: 'transient', reason: `topic ${topic} has no partitions` };
+      return partitions
+        .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+        .map(({ leaderId }) => addresses.get(leaderId) ?? null);
     });
-    producer.connections.on('connecting', ({ connection }) =>
-      restrict(connection, targetOf, (reason) => (fault = reason)),
-    );
-    return producer;
-  };
-  const recordOf = (
-    topic: string,
-    { key, value, headers }: Message,
-  ): MessageToProduce<Buffer, Buffer, Buffer, Buffer> => {
-    const keyless = headers === undefined ? { topic, value } : { topic, value, headers: bytesOf(headers) };
-    if (key === undefined) return keyless;
-    const record = { ...keyless, key };
-    // Not as the producer's partitioner, which would send all messages without a key to partition 0.
-    return partitioner === 'java' ? { ...record, partition: library.compatibilityPartitioner(record, key) } : record;
-  };
-  let producer = open();
-  const close = (closing: Producer): void => void closing.close(true).catch(() => undefined);
+  }
 
-  return {
-    async send(topic, messages) {
-      const used = producer;
-      const { promise: late, reject } = Promise.withResolvers<never>();
-      const cancel = scope.timer(longestSendMs, () => {
-        // Replacing the producer discards its queued messages.
-        if (producer === used) producer = open();
-        close(used);
-        reject(new Error(`no response within ${longestSendMs / 1000} s${fault === '' ? '' : `: ${fault}`}`));
+  producerId(): Promise<ProducerId | Failure> {
+    return this.askAny(async (address) => {
+      const [connection, init] = await this.questions.open(address, 'InitProducerId');
+      const { errorCode, producerId, producerEpoch } = await responseOf(init(connection, null, questionMs, -1n, -1));
+      if (errorCode === 0) return { id: producerId, epoch: producerEpoch };
+      this.askLast(address);
+      return refusal(errorCode, 'a producer ID');
+    });
+  }
+
+  async produce({ leader, topic, producer, batches }: ProduceRequest): Promise<(Failure | null)[]> {
+    try {
+      const [connection, produce] = await this.data.open(leader, 'Produce');
+      const records = batches.flatMap((batch) => (batch.isOver ? [] : recordsOf(topic, batch)));
+      if (records.length === 0) return [];
+      const sequences = new NumericMap(batches.map(({ partition, sequence }) => [`${topic}:${partition}`, sequence]));
+      const identity = producer === null ? {} : { producerId: producer.id, producerEpoch: producer.epoch, sequences };
+      const acks = this.options.isDurable ? ProduceAcks.ALL : ProduceAcks.LEADER;
+      const timeout = producer === null ? replicationMs.other : replicationMs.idempotent;
+      const response = await responseOf(produce(connection, acks, timeout, records, identity));
+      const results = typeof response === 'boolean' ? [] : (response.responses[0]?.partitionResponses ?? []);
+      const byPartition = new Map(results.map((result) => [result.index, result]));
+      return batches.map(({ partition }) => {
+        const what = `partition ${partition} of topic ${topic}`;
+        const result = byPartition.get(partition);
+        if (result === undefined) return { kind: 'transient', reason: `the response says nothing about ${what}` };
+        const { errorCode, recordErrors } = result;
+        if (errorCode === 0 || protocolErrorsCodesById[errorCode] === 'DUPLICATE_SEQUENCE_NUMBER') return null;
+        return { ...refusal(errorCode, what), culprits: recordErrors.map(({ batchIndex }) => batchIndex) };
       });
+    } catch (error) {
+      const failure = failureOf(error);
+      return batches.map(() => failure);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.questions[Symbol.dispose]();
+    this.data[Symbol.dispose]();
+  }
+
+  /** The first answer of any broker, or else why there is none. */
+  private async askAny<Answer>(ask: (address: string) => Promise<Answer | Failure>): Promise<Answer | Failure> {
+    const failures: Failure[] = [];
+    for (const address of Array.from(this.known)) {
       try {
-        const sent = used.send({ messages: messages.map((message) => recordOf(topic, message)) });
-        await Promise.race([sent, late]);
+        return await ask(address);
       } catch (error) {
-        throw new Error(reasonOf(error), { cause: error });
-      } finally {
-        cancel();
+        failures.push(failureOf(error));
+        this.askLast(address);
       }
-    },
-    [Symbol.dispose]: () => close(producer),
-  };
-}
+    }
+    return failures.find(({ kind }) => kind === 'permanent') ?? failures[0] ?? failureOf(new Error('no broker'));
+  }
 
-function bytesOf(headers: ReadonlyMap<string, string>): Map<Buffer, Buffer> {
-  return new Map(Array.from(headers, ([name, text]) => [Buffer.from(name), Buffer.from(text)]));
-}
-
-/**
- * Applies the connect policy, also to brokers that other brokers advertise. The library has no option for that.
- */
-function restrict(
-  connection: Connection,
-  targetOf: (host: string, port: number) => Promise<string>,
-  tell: (fault: string) => void,
-): void {
-  const original = connection.connect.bind(connection) as (host: string, port: number, done: Done) => void;
-  const restricted = (host: string, port: number, done: Done): void => {
-    targetOf(host, port).then(
-      (address) => {
-        original(address, port, (error) => {
-          tell(error === null ? '' : reasonOf(error));
-          done(error);
-        });
-      },
-      (error: unknown) => {
-        tell(reasonOf(error));
-        done(error as Error);
-        // For others who wait for the same connection.
-        connection.emit('error', error as Error);
-      },
-    );
-  };
-  connection.connect = restricted as Connection['connect'];
-}
-
-type Done = (error: Error | null) => void;
-
-async function addressOf(host: string, port: number, outbound: FilterScope['outbound']): Promise<string> {
-  const socket = connect({ host, port, lookup: outbound.lookup });
-  try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(patienceMs) });
-    return socket.remoteAddress ?? '';
-  } finally {
-    socket.on('error', () => undefined).destroy();
+  private askLast(address: string): void {
+    if (this.known.delete(address)) this.known.add(address);
   }
 }
 
-/** The library nests the original error several levels deep. */
-function reasonOf(error: unknown): string {
-  let inner = error;
-  for (;;) {
-    const { errors, cause } = inner as { readonly errors?: readonly unknown[]; readonly cause?: unknown };
-    const next = errors?.at(-1) ?? cause;
-    if (!(next instanceof Error)) return inner instanceof Error ? withRemedy(inner.message) : String(inner);
-    inner = next;
-  }
+function recordsOf(topic: string, { partition, messages }: RecordBatch): MessageRecord[] {
+  return messages.map(({ key, value, headers }) => {
+    const record: MessageRecord = { topic, partition, value };
+    if (key !== undefined) record.key = key;
+    if (headers !== undefined)
+      record.headers = new Map(Array.from(headers, ([name, text]) => [Buffer.from(name), Buffer.from(text)]));
+    return record;
+  });
 }
 
-function withRemedy(reason: string): string {
-  if (reason === 'Connection closed')
-    return 'the broker closed the connection; check whether it requires `tls` or `sasl`';
-  if (reason.startsWith('SASL authentication failed'))
-    return 'SASL authentication failed; check the mechanism, user name and password in `sasl`';
-  return reason.replace(/if the root CA is installed locally.*/, 'set `tls.rootCertBase64` to the CA of the brokers');
+function refusal(code: number, what: string): Failure {
+  const error = new ProtocolError(code);
+  const id = String(error['apiId']);
+  return { kind: kinds[id] ?? failureOf(error).kind, reason: `${id} for ${what}: ${error.message}` };
 }

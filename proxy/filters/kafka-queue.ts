@@ -1,10 +1,11 @@
-// What the Kafka filters share at run time: a bounded queue in front of a producer. It counts each message as `sent` or
-// `lost`, and logs why sending fails.
+// What the Kafka filters share at run time: a bounded queue in front of a producer. It counts each message as `sent`,
+// `lost` or `full`, and logs why sending fails.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { Batches, type Done, type Message } from './kafka-batches.ts';
-import { openSender } from './kafka-producer.ts';
+import { Batches } from './kafka-batches.ts';
+import type { Message } from './kafka-brokers.ts';
+import { type Done, maxWaitMs } from './kafka-partition.ts';
 import type { KafkaSpec } from './kafka-schema.ts';
 import { securityOf } from './kafka-security.ts';
 
@@ -15,32 +16,39 @@ export interface KafkaQueue {
   readonly dispose: () => void;
 }
 
-const closeMs = 15_000;
+/** Longer than any message is held. */
+const closeMs = 2 * maxWaitMs + 1000;
 
-/** With `isDurable`, messages keep their order and count as sent when all in-sync replicas have them. */
-export async function openQueue(spec: KafkaSpec, scope: FilterScope, { isDurable = false } = {}): Promise<KafkaQueue> {
-  const { backend, partitioner } = spec;
-  const trouble = scope.trouble(`kafka://${backend.join(',')}`);
-  const sender = await openSender(backend, scope, { ...securityOf(spec, scope), partitioner, isDurable });
+/** With `acks: all`, a message counts as sent when all in-sync replicas have it, and retries do not repeat it. */
+export async function openQueue(spec: KafkaSpec, scope: FilterScope, defaultAcks: 1 | 'all'): Promise<KafkaQueue> {
+  const { backend, partitioner, acks = defaultAcks } = spec;
+  const isDurable = acks !== 1;
+  const url = `kafka://${backend.join(',')}`;
+  const trouble = scope.trouble(url);
+  const onFallback = scope.trouble(url, 'sending to Kafka without idempotence, so a retry can repeat messages');
+  const options = { ...securityOf(spec, scope), partitioner, isDurable };
+  // The library is only loaded where it is used.
+  const { Producer } = await import('./kafka-producer.ts');
+  const brokers = new Producer(backend, scope.outbound, options);
   const batches = new Batches({
-    send: (topic, messages) => sender.send(topic, messages),
+    brokers,
     timer: (ms, fn) => scope.timer(ms, fn),
     now: () => scope.now(),
-    isOrdered: isDurable,
+    isIdempotent: isDurable,
+    onFallback,
   });
   return {
-    add: (topic, message, done) =>
-      batches.add(topic, message, (error) => {
+    add(topic, message, done) {
+      const isTaken = batches.add(topic, message, (error) => {
         scope.count(error === null ? 'sent' : 'lost');
         if (error !== null) trouble(error);
         done?.(error);
-      }),
-    flush: () => batches.emptied(),
-    dispose() {
-      batches[Symbol.dispose]();
-      // Leaves time to send the last messages.
-      scope.timer(closeMs, () => sender[Symbol.dispose]());
+      });
+      if (!isTaken) scope.count('full');
+      return isTaken;
     },
+    flush: () => batches.emptied(),
+    dispose: () => void scope.timer(closeMs, () => brokers[Symbol.dispose]()),
   };
 }
 

@@ -5,7 +5,7 @@ import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { packetOf } from '#proxy/pipeline/packet.ts';
-import type { Message } from '../kafka-batches.ts';
+import type { Message } from '../kafka-brokers.ts';
 import { openQueue } from '../kafka-queue.ts';
 import { recordBuilder } from './record.ts';
 import { kafkaMqttSchema } from './schema.ts';
@@ -15,7 +15,7 @@ export const kafkaMqtt = defineFilter({
   async create(spec, scope) {
     const recordOf = recordBuilder(spec);
     const trouble = scope.trouble(`kafka://${spec.backend.join(',')}`, 'cannot make a Kafka record of a message');
-    const queue = await openQueue(spec, scope, { isDurable: true });
+    const queue = await openQueue(spec, scope, 'all');
     const full = rejection(scope, 503, 'the queue of unsent messages is full');
     const unsent = rejection(scope, 503, 'Kafka did not accept the message');
     const invalid = rejection(scope, 400, 'the message cannot be converted to a Kafka record');
@@ -36,7 +36,6 @@ export const kafkaMqtt = defineFilter({
         token.complete('sendErr');
       });
       if (isTaken) return token ?? succeed(ctx);
-      scope.count('full');
       reject(ctx, full);
       return 'sendErr';
     }

@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { Packet } from '#proxy/pipeline/packet.ts';
-import type { Message } from '../kafka-batches.ts';
+import type { Message } from '../kafka-brokers.ts';
 import { choice } from '../kafka-queue.ts';
 import { isTopic } from '../kafka-topic.ts';
 import type { kafkaMqttSchema } from './schema.ts';

@@ -3,7 +3,15 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { text } from '#proxy/primitives/fields.ts';
-import { checkKafka, kafkaBackend, kafkaChoice, kafkaPartitioner, kafkaSasl, kafkaTls } from '../kafka-schema.ts';
+import {
+  checkKafka,
+  kafkaAcks,
+  kafkaBackend,
+  kafkaChoice,
+  kafkaPartitioner,
+  kafkaSasl,
+  kafkaTls,
+} from '../kafka-schema.ts';
 
 export const kafkaMqttSchema = defineFilterSchema({
   kind: 'KafkaMQTT',
@@ -13,6 +21,7 @@ export const kafkaMqttSchema = defineFilterSchema({
     topic: kafkaChoice('topic').optional(),
     key: kafkaChoice('key').optional(),
     partitioner: kafkaPartitioner.optional(),
+    acks: kafkaAcks.optional(),
     mqtt: z
       .strictObject({
         topicKey: text('Key of the topic, which takes precedence over `topic`.').optional(),

@@ -1,8 +1,9 @@
+import { AclOperations, AclPermissionTypes, Admin, ResourcePatternTypes, ResourceTypes } from '@platformatic/kafka';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startEchoUpstream } from '#test/support/echo-upstream.ts';
 import { skippedBecause } from '#test/support/judged.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
-import { installKafka, type KafkaServer, startKafka } from '#test/support/kafka-server.ts';
+import { installKafka, type KafkaServer, readAll, startKafka } from '#test/support/kafka-server.ts';
 import { RealTimeKit } from '#test/support/pipeline-kit.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
@@ -16,14 +17,19 @@ const reason = 'reason' in installed ? skippedBecause(installed.reason) : '';
 
 describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   let broker: KafkaServer;
+  let admin: Admin;
   const kit = new RealTimeKit(kafka);
   const warnings: string[] = [];
   kit.warn = (fields) => warnings.push(String(fields['reason']));
 
   beforeAll(async () => {
     broker = await startKafka('jars' in installed ? installed.jars : '');
+    admin = new Admin({ clientId: 'test', bootstrapBrokers: [broker.address] });
   }, 180_000);
-  afterAll(() => broker[Symbol.asyncDispose]());
+  afterAll(async () => {
+    await admin.close();
+    await broker[Symbol.asyncDispose]();
+  });
 
   const send = (bench: FilterBench, text: string, ...headers: [string, string][]): FilterRun =>
     bench.send('/', { method: 'POST', headers: HeaderList.of(...headers), body: new BufferBody(Buffer.from(text)) });
@@ -95,6 +101,25 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     expect(warnings).toEqual([expect.stringMatching(/large/i)]);
   }, 60_000);
 
+  it.each([
+    ['small', 1, 'max.message.bytes', '2000'],
+    ['small-all', 'all', 'max.message.bytes', '2000'],
+    ['compacted', 'all', 'cleanup.policy', 'compact'],
+  ])('refuses only the messages that the topic %s does not take', async (topic, acks, name, value) => {
+    await admin.createTopics({ topics: [topic], partitions: 1, replicas: 1, configs: [{ name, value }] });
+    const key = { dynamic: { header: 'X-Key' } };
+    const spec = { backend: [broker.address], topic: { default: topic }, key, acks, sync: true };
+    const bench = await FilterBench.prepared(kafka, spec, new RealTimeKit(kafka));
+    // The bad ones are too large for one kind of topic, and lack the key that the other needs.
+    const texts = Array.from({ length: 200 }, (_, i) => (i % 70 === 9 ? 'x'.repeat(3000) : `message ${i}`));
+    const isGood = (text: string): boolean => text.startsWith('message');
+    const runs = texts.map((text) => (isGood(text) ? send(bench, text, ['X-Key', text]) : send(bench, text)));
+    await expect.poll(() => runs.map(({ end }) => end)).not.toContain(null);
+    expect(runs.map(({ response }) => response?.status)).toEqual(texts.map((text) => (isGood(text) ? 200 : 500)));
+    const stored = await readAll([broker.address], topic);
+    expect(stored.map((message) => message.value.toString())).toEqual(texts.filter(isGood));
+  });
+
   const base64 = (pem: string): string => Buffer.from(pem).toString('base64');
   const sasl = { mechanism: 'PLAIN', username: 'ada', password: { valueFrom: { file: 'password' } } };
   const trusting = () => ({ rootCertBase64: base64(broker.secure.authority.ca) });
@@ -135,6 +160,26 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     expect(outcomes).toEqual(reasons.map((text) => expect.stringMatching(new RegExp(`^500 .*${text}`, 'i'))));
     await expect(sendSecurely({ tls: { rootCertBase64: base64('DER') } })).rejects.toThrow('not in PEM format');
   }, 60_000);
+
+  it('that gives a user no producer ID still gets the messages, and the log says so', async () => {
+    expect(await sendSecurely({ acks: 'all' })).toBe('200');
+    const denial = {
+      principal: 'User:ada',
+      host: '*',
+      permissionType: AclPermissionTypes.DENY,
+      resourcePatternType: ResourcePatternTypes.LITERAL,
+    };
+    const { CLUSTER, TOPIC } = ResourceTypes;
+    await admin.createAcls({
+      creations: [
+        { ...denial, resourceType: CLUSTER, resourceName: 'kafka-cluster', operation: AclOperations.IDEMPOTENT_WRITE },
+        // Kafka also gives an ID to users who may write to some topic, which it finds out by trying this name.
+        { ...denial, resourceType: TOPIC, resourceName: 'hardcode', operation: AclOperations.WRITE },
+      ],
+    });
+    await expect.poll(() => sendSecurely({ acks: 'all' })).toMatch(/^200 CLUSTER_AUTHORIZATION_FAILED/);
+    expect(await sendSecurely({ topic: { default: 'hardcode' } })).toMatch(/^500 TOPIC_AUTHORIZATION_FAILED/);
+  });
 
   it('that falls silent costs a client no more than some seconds', async () => {
     const bench = await FilterBench.prepared(

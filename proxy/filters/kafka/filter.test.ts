@@ -51,11 +51,13 @@ describe('Kafka', () => {
     const runs = Array.from({ length: 5 }, () => bench.send('/', post(large)));
     expect(runs.map(({ result }) => result)).toEqual(['', '', '', '', 'sendErr']);
     expect([runs[4]?.response?.status, runs[4]?.response?.headers.get('retry-after')]).toEqual([503, '1']);
+    expect(bench.kit.counted).toEqual([kafka.schema.events?.indexOf('full')]);
   });
 
   it.each([
     ['no broker', { backend: [] }],
     ['a broker without a port', { backend: ['kafka'] }],
+    ['no acknowledgement', { backend: ['kafka:9092'], acks: 0 }],
     ['a URL', { backend: ['http://kafka:9092'] }],
   ])('is refused with %s', (_, spec) => {
     expect(kafka.schema.spec.safeParse({ topic: { default: 'a' }, ...spec }).success).toBe(false);

@@ -5,7 +5,7 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
-import type { Message } from '../kafka-batches.ts';
+import type { Message } from '../kafka-brokers.ts';
 import { choice, openQueue } from '../kafka-queue.ts';
 import { isTopic } from '../kafka-topic.ts';
 import { kafkaSchema } from './schema.ts';
@@ -17,7 +17,7 @@ export const kafka = defineFilter({
   async create(spec, scope) {
     const topicOf = choice(spec.topic);
     const keyOf = choice(spec.key ?? {});
-    const queue = await openQueue(spec, scope);
+    const queue = await openQueue(spec, scope, 1);
     const noTopic = rejection(scope, 400, 'the request has no valid topic');
     const nothing = rejection(scope, 500, 'there is no request to send in this namespace');
     const full = rejection(scope, 503, 'the queue of unsent messages is full');

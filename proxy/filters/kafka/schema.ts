@@ -3,7 +3,15 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { flag } from '#proxy/primitives/fields.ts';
-import { checkKafka, kafkaBackend, kafkaChoice, kafkaPartitioner, kafkaSasl, kafkaTls } from '../kafka-schema.ts';
+import {
+  checkKafka,
+  kafkaAcks,
+  kafkaBackend,
+  kafkaChoice,
+  kafkaPartitioner,
+  kafkaSasl,
+  kafkaTls,
+} from '../kafka-schema.ts';
 
 const spec = z.strictObject({
   backend: kafkaBackend,
@@ -11,6 +19,7 @@ const spec = z.strictObject({
   key: kafkaChoice('key').optional(),
   partitioner: kafkaPartitioner.optional(),
   sync: flag('Responds when a broker has the message: 200, or 500 if that fails.').default(false),
+  acks: kafkaAcks.optional(),
   tls: kafkaTls.optional(),
   sasl: kafkaSasl.optional(),
 });
@@ -25,7 +34,7 @@ export const kafkaSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
-  events: ['sent', 'lost'],
+  events: ['sent', 'lost', 'full'],
   check({ topic, tls }) {
     const { default: fixed = '', dynamic } = topic;
     if (fixed === '' && dynamic === undefined) return [['topic', '`topic` is empty; set `default`, `dynamic` or both']];

@@ -680,6 +680,9 @@ spec:
                   type: string
                   description: With `java`, a key selects the same partition as in the Java client of Kafka.
                   maxLength: 1024
+                acks:
+                  description: 'Who must have a message: `1` is the leader of its partition, `all` or `-1` all in-sync replicas. Default: `1` in Kafka, `all` in KafkaMQTT.'
+                  x-kubernetes-int-or-string: true
                 mqtt:
                   type: object
                   description: Keys in the data of the request, as set by TopicMapper or DataBuilder.
