@@ -76,3 +76,26 @@ describe('matching, compared with a regular expression', () => {
     fc.assert(property, { numRuns: 200 });
   });
 });
+
+describe('the cost of a search for retained messages', () => {
+  const retained = new RetainedMessages();
+  const deep = `${'x/'.repeat(20)}end`;
+  const stored = ['site/last/config', 'gate/state', deep];
+  for (let n = 0; n < 1000; n++) stored.push(`site/d${n}/config`, `d${n}/state/more`);
+  for (const topic of stored) retained.set(keep({ topic, payload: Buffer.alloc(1), qos: 0, retain: true }, 0));
+
+  it.each([
+    ['+/last/config', ['site/last/config']],
+    ['+/last/#', ['site/last/config']],
+    ['+/state', ['gate/state']],
+    ['+/+', ['gate/state']],
+    ['site/+', []],
+    ['site/+/state', []],
+    [`+/${'x/'.repeat(19)}end`, [deep]],
+    [`+/${'x/'.repeat(19)}other`, []],
+  ])('follows the matches of %s', (filter, topics) => {
+    const steps = [...retained.search(filter)];
+    expect(steps.flatMap((kept) => kept?.message.topic ?? [])).toEqual(topics);
+    expect(steps.length).toBeLessThan(5);
+  });
+});

@@ -97,6 +97,7 @@ export class MemoryStore implements Store {
     state.expirySeconds = this.#capped(request.expirySeconds);
     state.expiresAt = undefined;
     state.connection = new MemorySession(this.#host, state, { present, receiver, receiveMaximum });
+    this.#routing.subscriptions.setConnected(state, true);
     return state.connection;
   }
 

@@ -1,6 +1,7 @@
 // The retained messages of the memory store (MQTT 5.0, 3.3.1.3).
 
 import { hasExpired, type Kept } from './kept.ts';
+import { LevelIndex } from './level-index.ts';
 import { insert, NODE_BYTES, prune, type Node } from './level-tree.ts';
 import type { Message, StoreLimits } from './store.ts';
 
@@ -9,6 +10,7 @@ export type RetainedSearch = Generator<Kept | undefined, void>;
 
 export class RetainedMessages {
   readonly #root: Node<Kept> = { children: undefined, value: undefined };
+  readonly #index = new LevelIndex<Node<Kept>>();
   readonly #expiring = new Set<Kept>();
   count = 0;
   bytes = 0;
@@ -19,7 +21,7 @@ export class RetainedMessages {
   fits({ message, bytes }: Kept, limits: StoreLimits): boolean {
     if (message.payload.length === 0) return true;
     const levels = message.topic.split('/');
-    const old = this.#find(levels);
+    const old = this.#find(levels)?.value;
     if (old) return bytes <= old.bytes || this.bytes + bytes - old.bytes <= limits.maxRetainedBytes;
     return (
       this.count < limits.maxRetainedMessages &&
@@ -32,17 +34,30 @@ export class RetainedMessages {
     const { message } = kept;
     if (message.payload.length === 0) return this.#delete(message);
     const levels = message.topic.split('/');
-    this.#forget(this.#find(levels));
+    const old = this.#find(levels)?.value;
+    this.#forget(old);
     this.count++;
     this.bytes += kept.bytes + insert(this.#root, levels, kept) * NODE_BYTES;
+    const node = !old && this.#find(levels);
+    if (node) this.#index.add(levels, node);
     if (message.expiresAt === undefined) return;
     this.#expiring.add(kept);
     this.nextExpiry = Math.min(this.nextExpiry, message.expiresAt);
   }
 
   /** The search copies nothing, and messages may be set and deleted while it is under way. */
-  search(filter: string): RetainedSearch {
-    return walk(this.#root, filter.split('/'), 0);
+  *search(filter: string): RetainedSearch {
+    const levels = filter.split('/');
+    const listed = levels.includes('+') && this.#index.candidates(levels);
+    if (listed) {
+      // The tree is better if it has fewer nodes to visit than the index has candidates. A trial run tells.
+      const trial = walk(this.#root, levels, 0);
+      for (let steps = 0; !trial.next().done; steps++) {
+        if (steps === listed.size) return yield* matching(listed.lists, levels);
+        yield undefined;
+      }
+    }
+    yield* walk(this.#root, levels, 0);
   }
 
   dropExpired(now: number): void {
@@ -56,7 +71,9 @@ export class RetainedMessages {
 
   #delete({ topic }: Message): void {
     const levels = topic.split('/');
-    this.#forget(this.#find(levels));
+    const node = this.#find(levels);
+    if (node?.value) this.#index.delete(levels, node);
+    this.#forget(node?.value);
     this.bytes -= prune(this.#root, levels, 0) * NODE_BYTES;
   }
 
@@ -67,11 +84,24 @@ export class RetainedMessages {
     this.#expiring.delete(kept);
   }
 
-  #find(levels: readonly string[]): Kept | undefined {
+  #find(levels: readonly string[]): Node<Kept> | undefined {
     let node: Node<Kept> | undefined = this.#root;
     for (const level of levels) node = node?.children?.get(level);
-    return node?.value;
+    return node;
   }
+}
+
+function* matching(lists: readonly Iterable<Node<Kept>>[], filter: readonly string[]): RetainedSearch {
+  for (const list of lists) {
+    for (const { value } of list) yield value && matches(filter, value.message.topic) ? value : undefined;
+  }
+}
+
+function matches(filter: readonly string[], topic: string): boolean {
+  if (filter[0] === '+' && topic.startsWith('$')) return false;
+  const levels = topic.split('/');
+  const fits = filter.at(-1) === '#' ? levels.length >= filter.length - 1 : levels.length === filter.length;
+  return fits && filter.every((level, at) => level === '+' || level === '#' || level === levels[at]);
 }
 
 function* walk(node: Node<Kept>, filter: readonly string[], depth: number): Generator<Kept | undefined, void> {

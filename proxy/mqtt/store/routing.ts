@@ -1,6 +1,7 @@
 // Takes a message of the memory store to its subscribers. It first checks that every queue which must not lose the
 // message has room, so a message is either accepted for all subscribers or refused for all.
 
+import { RANK } from './group.ts';
 import { bytesOf, ENTRY_BYTES, keep, type Kept } from './kept.ts';
 import type { SessionState } from './memory-session.ts';
 import { lowerQos, qosOf, type Entry, type OutboxScope } from './outbox.ts';
@@ -9,9 +10,6 @@ import type { Message, PublishResult, Subscription } from './store.ts';
 import { Subscriptions, type Subscriber } from './subscriptions.ts';
 
 type Target = Subscriber<SessionState>;
-
-/** How well a member of a shared subscription can take a message. */
-const RANK = { ready: 0, busy: 1, offline: 2, full: 3 } as const;
 
 export class Routing {
   readonly subscriptions: Subscriptions<SessionState>;
@@ -73,6 +71,7 @@ export class Routing {
 
   /** A client has left and its session stays. Connected members take over its waiting shared messages. */
   suspend(session: SessionState): void {
+    this.subscriptions.setConnected(session, false);
     const { length } = session.outbox.takeWaiting((entry) => qosOf(entry) === 0);
     if (length > 0) this.#scope.onDrop('sessionEnded', length);
     // The messages move after the queue is rebuilt, because sending may call back into the store.

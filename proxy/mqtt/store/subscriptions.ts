@@ -1,6 +1,7 @@
 // The subscriptions of the memory store, and the choice of subscribers for a message.
 
 import { FilterTree } from './filter-tree.ts';
+import { Group, type Rank } from './group.ts';
 import type { Account } from './kept.ts';
 import { NODE_BYTES } from './level-tree.ts';
 import type { Terms } from './outbox.ts';
@@ -12,13 +13,10 @@ export interface Subscriber<S> extends Terms {
   readonly noLocal: boolean;
 }
 
-/** Says how well a member of a shared subscription can take a message. 0 is best, and Infinity rules it out. */
-export type Rank<S> = (member: Subscriber<S>) => number;
-
-/** The subscribers of one filter. The members of a group are in the order of their turns. */
+/** The subscribers of one filter. */
 interface Audience<S> {
   readonly own: Set<Subscriber<S>>;
-  groups: Map<string, Set<Subscriber<S>>> | undefined;
+  groups: Map<string, Group<Subscriber<S>>> | undefined;
 }
 
 const SUBSCRIPTION_BYTES = 200;
@@ -76,7 +74,7 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
   }
 
   /** A session with overlapping subscriptions appears once (3.3.4), and once more for each group that chooses it. */
-  match(topic: string, publisher: S | undefined, rank: Rank<S>): Subscriber<S>[] {
+  match(topic: string, publisher: S | undefined, rank: Rank<Subscriber<S>>): Subscriber<S>[] {
     const audiences = this.#tree.match(topic);
     let found: Subscriber<S>[] = [];
     for (const { own } of audiences) {
@@ -86,7 +84,7 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
     for (const { groups } of audiences) {
       if (!groups) continue;
       for (const members of groups.values()) {
-        const member = choose(members, rank);
+        const member = members.choose(rank);
         if (member) found.push(member);
       }
     }
@@ -94,12 +92,22 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
   }
 
   /** The member of a shared subscription whose turn it is. */
-  member(share: string, rank: Rank<S>): Subscriber<S> | undefined {
-    const members = this.#tree.get(splitShared(share).filter)?.groups?.get(share);
-    return members && choose(members, rank);
+  member(share: string, rank: Rank<Subscriber<S>>): Subscriber<S> | undefined {
+    return this.#group(share)?.choose(rank);
   }
 
-  #membersFor(filter: string, share: string | undefined): Set<Subscriber<S>> {
+  /** Tells the groups of a session that its client has come or gone. */
+  setConnected(session: S, isConnected: boolean): void {
+    for (const member of session.subscriptions.values()) {
+      if (member.share !== undefined) this.#group(member.share)?.setConnected(member, isConnected);
+    }
+  }
+
+  #group(share: string): Group<Subscriber<S>> | undefined {
+    return this.#tree.get(splitShared(share).filter)?.groups?.get(share);
+  }
+
+  #membersFor(filter: string, share: string | undefined): Set<Subscriber<S>> | Group<Subscriber<S>> {
     let audience = this.#tree.get(filter);
     if (!audience) {
       const { nodes } = this.#tree;
@@ -109,7 +117,7 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
     }
     if (share === undefined) return audience.own;
     audience.groups ??= new Map();
-    const members = audience.groups.get(share) ?? new Set();
+    const members = audience.groups.get(share) ?? new Group();
     if (members.size === 0) this.#account.stateBytes += SET_BYTES;
     audience.groups.set(share, members);
     return members;
@@ -133,22 +141,4 @@ function combined<S>(a: Subscriber<S>, b: Subscriber<S>): Subscriber<S> {
     identifiers:
       a.identifiers && b.identifiers ? [...a.identifiers, ...b.identifiers] : (a.identifiers ?? b.identifiers),
   };
-}
-
-/** Takes the first member of the best rank and moves it to the end. */
-function choose<S>(members: Set<Subscriber<S>>, rank: Rank<S>): Subscriber<S> | undefined {
-  let best: Subscriber<S> | undefined;
-  let bestRank = Infinity;
-  for (const member of members) {
-    const itsRank = rank(member);
-    if (itsRank >= bestRank) continue;
-    best = member;
-    bestRank = itsRank;
-    if (itsRank === 0) break;
-  }
-  if (best) {
-    members.delete(best);
-    members.add(best);
-  }
-  return best;
 }
