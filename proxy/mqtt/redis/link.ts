@@ -8,8 +8,7 @@ import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import type { StoreLimits } from '../store/store.ts';
 import { createClient, type Policy, type RedisServer } from './client.ts';
-import { script } from './lua/script.ts';
-import { decodeParcel, type Outcome, type Parcel, type Results } from './protocol.ts';
+import { decodeParcel, NODE_PREFIX, type Outcome, type Parcel, type Results } from './protocol.ts';
 
 /** Other proxies consider a proxy dead when it has been silent for this long. */
 const LEASE_MS = 10_000;
@@ -27,6 +26,7 @@ export interface LinkOptions {
   readonly server: RedisServer;
   readonly policy: Policy;
   readonly prefix: string;
+  readonly script: string;
   readonly limits: () => StoreLimits;
   readonly onParcel: (parcel: Parcel) => void;
   readonly onLosses: (losses: Pick<Outcome, 'drops' | 'fullQueue'>) => void;
@@ -43,7 +43,7 @@ interface Waiting {
 }
 
 export class Link {
-  readonly node = randomUUID();
+  readonly node = NODE_PREFIX + randomUUID();
   readonly #options: LinkOptions;
   readonly #commands: Redis;
   /** Hears that another proxy has put something into this one's inbox. */
@@ -119,7 +119,7 @@ export class Link {
     const memory = await this.#commands.info('memory').catch(() => '');
     const eviction = /^maxmemory_policy:(allkeys\S+)/m.exec(memory)?.[1];
     if (eviction !== undefined && !/^maxmemory:0\s/m.test(memory)) this.#options.onEviction(eviction);
-    this.#digest = String(await this.#commands.script('LOAD', script));
+    this.#digest = String(await this.#commands.script('LOAD', this.#options.script));
     this.#busy = false;
     this.#schedule();
   }
@@ -155,7 +155,7 @@ export class Link {
     this.#joined = true;
     this.#silentMs = 0;
     // The script wrote it.
-    const { results, ...losses } = JSON.parse(String(head)) as Outcome;
+    const { results, unfinished, ...losses } = JSON.parse(String(head)) as Outcome;
     // Events go first: a connection that has lost its session must be closed before it can acknowledge anything.
     for (const parcel of parcels) this.#options.onParcel(decodeParcel(parcel));
     this.#options.onLosses(losses);
@@ -165,6 +165,7 @@ export class Link {
       // Each result has the type that `Results` gives for its operation.
       resolve(results[at] as never);
     }
+    if (unfinished) this.#sweep();
     this.#busy = false;
     this.#schedule();
   }
@@ -187,7 +188,7 @@ export class Link {
     const rest = [1, `${this.#options.prefix}state`, ...batch];
     const reply = await this.#commands.callBuffer('EVALSHA', [this.#digest, ...rest]).catch((error: unknown) => {
       // Somebody has emptied the server's script cache, so nothing has run.
-      if (String(error).includes('NOSCRIPT')) return this.#commands.callBuffer('EVAL', [script, ...rest]);
+      if (String(error).includes('NOSCRIPT')) return this.#commands.callBuffer('EVAL', [this.#options.script, ...rest]);
       throw error;
     });
     // The script returns a list of strings.

@@ -12,24 +12,40 @@ import type {
   StoreFigures,
 } from '../store/store.ts';
 
+/** Begins the names of the proxies that maintain `connected:SHARE`. Older ones have a bare UUID. */
+export const NODE_PREFIX = 'n2-';
+
+/** The position of a search for retained messages. Only the script looks into it. */
+export type RetainedSearch = object;
+
+/** Identifiers of QoS 2 messages that await their PUBREL. `cursor` is set if there are more. */
+export interface HeldPage {
+  readonly held?: readonly string[];
+  readonly cursor?: string;
+}
+
 /** The result of each operation. Any of them is `false` if it was refused, or if its connection has lost the session. */
 export interface Results {
-  readonly open: { readonly present: boolean; readonly held?: readonly string[] } | 'ofAnotherUser';
+  /** `again` means that the subscriptions of the previous session are still being removed. */
+  readonly open: (HeldPage & { readonly present: boolean }) | 'ofAnotherUser' | 'again';
+  readonly held: HeldPage;
   readonly close: false;
   readonly publish: PublishResult;
-  /** `sequence` is set if retained messages may match. */
-  readonly subscribe: { readonly sequence?: number };
+  /** `search` is set if retained messages may match. */
+  readonly subscribe: { readonly search?: RetainedSearch };
   readonly unsubscribe: boolean;
-  readonly retained: { readonly after?: string; readonly done?: boolean; readonly blocked?: boolean };
+  /** `search` is absent after the last page. */
+  readonly retained: { readonly search?: RetainedSearch; readonly blocked?: boolean };
   readonly acknowledge: false;
   readonly received: boolean;
   readonly hold: boolean;
   readonly release: boolean;
   readonly terminate: boolean;
-  readonly list: {
-    readonly total: number;
-    readonly sessions?: readonly (Omit<SessionSummary, 'subscriptions'> & Partial<SessionSummary>)[];
-  };
+  /** The client ids that contain a text, among the next thousand. */
+  readonly list: { readonly ids?: readonly string[]; readonly after?: string };
+  readonly slice: { readonly ids?: readonly string[]; readonly total: number };
+  /** `cursor` is set if the session has more subscriptions. */
+  readonly summary: Omit<SessionSummary, 'subscriptions'> & Partial<SessionSummary> & { readonly cursor?: string };
   readonly tick: {
     readonly unfinished: boolean;
     readonly outOfMemory: boolean;
@@ -49,6 +65,8 @@ export interface Outcome {
   readonly drops: Partial<Record<DropReason, number>>;
   /** A session whose full queue has refused a message. */
   readonly fullQueue?: string;
+  /** An operation has left work for the next `tick`. */
+  readonly unfinished: boolean;
 }
 
 /** `body` is an index into the messages of the parcel. */

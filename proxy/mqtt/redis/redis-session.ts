@@ -14,7 +14,7 @@ import type {
 } from '../store/store.ts';
 import { splitShared } from '#proxy/primitives/mqtt-topics.ts';
 import type { Link } from './link.ts';
-import { encodeMessage, type Results, routingOf } from './protocol.ts';
+import { encodeMessage, type HeldPage, type RetainedSearch, type Results, routingOf } from './protocol.ts';
 
 /** QoS 0 messages are dropped above this. The script bounds the others. */
 const MAX_UNSENT_BYTES = 4 * 1024 * 1024;
@@ -41,8 +41,7 @@ interface Attachment {
 
 interface RetainedPage {
   readonly filter: string;
-  readonly sequence: number;
-  after: string | undefined;
+  search: RetainedSearch;
 }
 
 export class RedisSession implements Session {
@@ -50,6 +49,7 @@ export class RedisSession implements Session {
   readonly expirySeconds: number;
   readonly #at: Attachment;
   #state: 'opening' | 'open' | 'sending' | 'ended' = 'opening';
+  #endedEarly: EndReason | undefined;
   /** A number stands for a PUBREL. */
   readonly #unsent: (Delivery | number)[] = [];
   #unsentBytes = 0;
@@ -65,10 +65,17 @@ export class RedisSession implements Session {
     this.expirySeconds = attachment.expirySeconds;
   }
 
-  opened({ present, held }: Exclude<Results['open'], string>): void {
+  async opened({ present, ...first }: Exclude<Results['open'], string>): Promise<void> {
     this.present = present;
-    if (held) this.#held = new Set(held.map(Number));
+    let page: HeldPage | false = first;
+    while (page) {
+      for (const packetId of page.held ?? []) (this.#held ??= new Set()).add(Number(packetId));
+      page = page.cursor !== undefined && (await this.#run('held', { cursor: page.cursor }));
+    }
     if (this.#state === 'opening') this.#state = 'open';
+    // The broker must receive the session before any event that takes it away.
+    const reason = this.#endedEarly;
+    if (reason) setImmediate(() => this.#at.receiver.end(reason));
   }
 
   take(item: Delivery | number): void {
@@ -85,8 +92,7 @@ export class RedisSession implements Session {
   end(reason: EndReason): void {
     const wasOpening = this.#state === 'opening';
     if (!this.#detach()) return;
-    // The broker must receive the session before any event that takes it away.
-    if (wasOpening) setImmediate(() => this.#at.receiver.end(reason));
+    if (wasOpening) this.#endedEarly = reason;
     else this.#at.receiver.end(reason);
   }
 
@@ -100,9 +106,9 @@ export class RedisSession implements Session {
     const options = { ...rest, filter: splitShared(filter).filter };
     const result = await this.#run('subscribe', { filter, retainHandling, options });
     if (result === false) return false;
-    if (result.sequence !== undefined) {
+    if (result.search) {
       this.#pages = this.#pages.filter((page) => page.filter !== filter);
-      this.#pages.push({ filter, sequence: result.sequence, after: undefined });
+      this.#pages.push({ filter, search: result.search });
     }
     return true;
   }
@@ -226,8 +232,8 @@ export class RedisSession implements Session {
     const acknowledgements = this.#acknowledgements;
     this.#at.link.post('retained', { ...this.#at.origin, ...page }, (result) => {
       if (result === false) return;
-      page.after = result.after;
-      if (result.done) this.#pages = this.#pages.filter((other) => other !== page);
+      if (result.search) page.search = result.search;
+      else this.#pages = this.#pages.filter((other) => other !== page);
       this.#paging = result.blocked && acknowledgements === this.#acknowledgements ? 'blocked' : 'idle';
       this.#askForRetained();
     });

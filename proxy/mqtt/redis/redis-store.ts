@@ -19,6 +19,7 @@ import type {
 } from '../store/store.ts';
 import type { Policy, RedisServer } from './client.ts';
 import { Link } from './link.ts';
+import { script } from './lua/script.ts';
 import { encodeMessage, type Outcome, type Parcel, type Results, routingOf, type StoreEvent } from './protocol.ts';
 import { RedisSession, type SessionHome } from './redis-session.ts';
 import type { Log } from '#proxy/process/log.ts';
@@ -27,6 +28,8 @@ const FIRST_RETRY_MS = 100;
 const LONGEST_RETRY_MS = 2000;
 /** The longest expiry that MQTT can express. */
 const MAX_EXPIRY_SECONDS = 0xff_ff_ff_ff;
+/** Lua would write a far larger number with an exponent, which the server refuses. */
+const MAX_RANK = 2 ** 32;
 
 export interface RedisStoreOptions extends StoreOptions {
   readonly server: RedisServer;
@@ -34,6 +37,8 @@ export interface RedisStoreOptions extends StoreOptions {
   readonly object: string;
   readonly outbound: Policy;
   readonly log: Log;
+  /** Lets tests count what the script does. */
+  readonly wrapScript?: (script: string) => string;
 }
 
 /** Returns at once and connects in the background. */
@@ -89,23 +94,19 @@ class RedisStore implements Store {
     // The reply may already bring messages for it.
     this.#sessions.set(connection, session);
     const wish = { clientId, connection, username, commonName, address, cleanStart, receiveMaximum, expirySeconds };
+    const { alias, sparesOthers } = request;
+    const fields = { ...wish, alias, sparesOthers, will: will && { ...will, message: undefined } };
+    const body = will && encodeMessage(will.message);
     let result: Results['open'] | false = false;
     try {
-      result = await link.run(
-        'open',
-        {
-          ...wish,
-          alias: request.alias,
-          sparesOthers: request.sparesOthers,
-          will: will && { ...will, message: undefined },
-        },
-        will && encodeMessage(will.message),
-      );
+      result = await link.run('open', fields, body);
+      // The operations of other clients run in between.
+      while (result === 'again') result = await link.run('open', { ...fields, isRepeated: true }, body);
     } finally {
       if (typeof result !== 'object') this.#sessions.delete(connection);
     }
     if (typeof result !== 'object') return result || 'quotaExceeded';
-    session.opened(result);
+    await session.opened(result);
     return session;
   }
 
@@ -114,10 +115,11 @@ class RedisStore implements Store {
     return (await this.#link.run('publish', routingOf(message), encodeMessage(message))) || 'quotaExceeded';
   }
 
-  async list({ contains = '', offset, limit }: SessionQuery): Promise<{ total: number; sessions: SessionSummary[] }> {
-    const query = { contains: contains.toWellFormed(), offset, limit: Math.min(limit, Number.MAX_SAFE_INTEGER) };
-    const { total, sessions = [] } = (await this.#link.run('list', query)) || { total: 0 };
-    return { total, sessions: sessions.map((session) => ({ ...session, subscriptions: session.subscriptions ?? [] })) };
+  async list(query: SessionQuery): Promise<{ total: number; sessions: SessionSummary[] }> {
+    const link = this.#link;
+    const { total, ids = [] } = await findSessions(link, query);
+    const found = await Promise.all(ids.map((clientId) => summaryOf(link, clientId)));
+    return { total, sessions: found.filter((session) => session !== undefined) };
   }
 
   end(clientId: string): Promise<boolean> {
@@ -145,6 +147,7 @@ class RedisStore implements Store {
       server,
       policy: outbound,
       prefix: `easegress:mqtt:{${object}}:`,
+      script: this.#options.wrapScript?.(script) ?? script,
       limits: () => this.#limits,
       onParcel: (parcel) => this.#dispatch(parcel),
       onLosses: (losses) => this.#count(losses),
@@ -230,6 +233,33 @@ class RedisStore implements Store {
 
   #fields(): { readonly object: string; readonly endpoint: string } {
     return { object: `MQTTProxy ${this.#options.object}`, endpoint: this.#options.server.address };
+  }
+}
+
+async function findSessions(link: Link, { contains, offset, limit }: SessionQuery): Promise<Results['slice']> {
+  if (!contains) {
+    const range = { offset: Math.min(offset, MAX_RANK), limit: Math.min(limit, MAX_RANK) };
+    return (await link.run('slice', range)) || { total: 0 };
+  }
+  const ids: string[] = [];
+  let page: Results['list'] = {};
+  do {
+    page = (await link.run('list', { contains: contains.toWellFormed(), after: page.after })) || {};
+    ids.push(...(page.ids ?? []));
+  } while (page.after !== undefined);
+  return { total: ids.length, ids: ids.slice(offset, offset + limit) };
+}
+
+async function summaryOf(link: Link, clientId: string): Promise<SessionSummary | undefined> {
+  // A scan may return a subscription twice.
+  const byFilter = new Map<string, SessionSummary['subscriptions'][number]>();
+  for (let from = '0'; ;) {
+    const page = await link.run('summary', { clientId, cursor: from });
+    if (!page) return undefined;
+    const { cursor, subscriptions = [], ...session } = page;
+    for (const subscription of subscriptions) byFilter.set(subscription.filter, subscription);
+    if (cursor === undefined) return { ...session, subscriptions: [...byFilter.values()] };
+    from = cursor;
   }
 }
 

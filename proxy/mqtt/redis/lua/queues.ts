@@ -7,6 +7,9 @@ local MAX_INFLIGHT, MAX_INFLIGHT_BYTES = 1000, 1024 * 1024
 -- A connected client that is further behind has a backlog.
 local BACKLOG_BYTES = 256 * 1024
 
+-- One message removes at most this many from a queue. If that is not enough, the next messages remove the rest.
+local MAX_EVICTED = 1000
+
 local function isExpired(entry) return entry.expiresAt and entry.expiresAt <= now end
 
 local function charge(session, entry, sign)
@@ -57,6 +60,7 @@ local function sendWaiting(session)
     if isExpired(entry) then
       charge(session, entry, -1)
       drop('expired')
+      if commandsLeft <= 0 then return postpone(session) end
     else
       launch(session, entry)
     end
@@ -85,9 +89,9 @@ end
 
 -- Removes expired messages from the head of a full queue, and with 'evict' any others. Returns whether there is room.
 local function makeRoom(session, size, evict)
-  local freed = 0
+  local freed, least = 0, session.count - MAX_EVICTED
   -- When the store as a whole is short of room, a queue gives up no more than it is about to get.
-  while exceedsQueue(session, size) or (freed < size and isFull(session, size)) do
+  while session.count > least and (exceedsQueue(session, size) or (freed < size and isFull(session, size))) do
     local text = call('LINDEX', 'queue:' .. session.id, 0)
     local entry = text and cjson.decode(text)
     if not entry or not (evict or isExpired(entry)) then return false end

@@ -9,14 +9,16 @@ local function retainedAt(topic)
   return text and cjson.decode(text)
 end
 
-local function clearRetained(topic)
+local function clearRetained(topic, isReplaced)
   local entry = retainedAt(topic)
   call('ZREM', 'retained-expiry', topic)
   if not entry then return end
-  call('HDEL', 'retained', topic)
-  call('ZREM', 'retained-topics', topic)
   add('retainedBytes', -entry.size)
   refer(entry.message, -1)
+  if isReplaced then return end
+  call('HDEL', 'retained', topic)
+  call('ZREM', 'retained-topics', topic)
+  setIndexed(topic, false)
 end
 
 local function canRetain(message)
@@ -29,18 +31,17 @@ local function canRetain(message)
 end
 
 local function retain(message, id)
-  clearRetained(message.topic)
+  clearRetained(message.topic, not message.empty)
   if message.empty then return end
   local entry = { message = id, qos = message.qos, size = message.size, expiresAt = message.expiresAt }
   call('HSET', 'retained', message.topic, cjson.encode(entry))
-  call('ZADD', 'retained-topics', 0, message.topic)
+  if call('ZADD', 'retained-topics', 0, message.topic) == 1 then setIndexed(message.topic, true) end
   if message.expiresAt then call('ZADD', 'retained-expiry', message.expiresAt, message.topic) end
   add('retainedBytes', message.size)
   refer(id, 1)
 end
 
 local function matchesFilter(wanted, topic)
-  if string.sub(topic, 1, 1) == '$' and (wanted[1] == '+' or wanted[1] == '#') then return false end
   local levels = levelsOf(topic)
   for at, level in ipairs(wanted) do
     if level == '#' then return true end
@@ -49,34 +50,41 @@ local function matchesFilter(wanted, topic)
   return #wanted == #levels
 end
 
--- The retained topics that begin with the fixed part of the filter. No UTF-8 text contains the byte 255.
-local function candidates(filter, after, count)
-  local wildcard = string.find(filter, '[+#]')
-  local stem = wildcard and string.sub(filter, 1, math.max(wildcard - 2, 0)) or filter
-  local last = wildcard and '(' .. stem .. string.char(255) or '[' .. stem
-  return call('ZRANGEBYLEX', 'retained-topics', after and '(' .. after or '[' .. stem, last, 'LIMIT', 0, count)
+-- Returns nothing if no topic can match. A search keeps its kind even if an older proxy writes meanwhile, because it
+-- needs only the topics that are retained now.
+local function startSearch(filter)
+  local isIndexed = isIndexUsable() and string.find(filter, '+', 1, true) ~= nil
+  for at, part in ipairs(partsOf(filter, isIndexed)) do
+    if candidates(part, nil, 1)[1] then return { sequence = totals.sequence, isIndexed = isIndexed, part = at } end
+  end
 end
 
--- Messages newer than page.sequence have reached the subscription as live messages.
-local function sendRetained(session, page)
-  local text = call('HGET', 'subscriptions:' .. session.id, page.filter)
-  if not text then return { done = true } end
-  local options, wanted, after, bytes = cjson.decode(text), levelsOf(page.filter), page.after, 0
-  local topics = candidates(page.filter, after, PAGE_TOPICS)
-  for _, topic in ipairs(topics) do
-    local entry = matchesFilter(wanted, topic) and retainedAt(topic)
-    if entry and entry.message <= page.sequence and not isExpired(entry) then
-      entry.qos, entry.retain = math.min(entry.qos, options.qos), true
-      entry.identifiers = options.identifier and { options.identifier }
-      if entry.qos > 0 and (session.count > session.inflight or exceedsQueue(session, entry.size)) then
-        return { after = after, blocked = true }
+-- Messages newer than search.sequence have reached the subscription as live messages.
+local function sendRetained(session, filter, search)
+  local text = call('HGET', 'subscriptions:' .. session.id, filter)
+  if not text then return {} end
+  local options, wanted, parts = cjson.decode(text), levelsOf(filter), partsOf(filter, search.isIndexed)
+  local topicsLeft, bytes = PAGE_TOPICS, 0
+  while parts[search.part] do
+    local names = candidates(parts[search.part], search.after, topicsLeft)
+    for _, name in ipairs(names) do
+      local topic = topicOf(name)
+      local entry = matchesFilter(wanted, topic) and retainedAt(topic)
+      if entry and entry.message <= search.sequence and not isExpired(entry) then
+        entry.qos, entry.retain = math.min(entry.qos, options.qos), true
+        entry.identifiers = options.identifier and { options.identifier }
+        if entry.qos > 0 and (session.count > session.inflight or exceedsQueue(session, entry.size)) then
+          return { search = search, blocked = true }
+        end
+        deliver(session, entry)
+        bytes = bytes + entry.size
       end
-      deliver(session, entry)
-      bytes = bytes + entry.size
+      spend(1)
+      search.after, topicsLeft, bytes = name, topicsLeft - 1, bytes + #topic
+      if topicsLeft == 0 or bytes > PAGE_BYTES then return { search = search } end
     end
-    after = topic
-    if bytes > PAGE_BYTES then return { after = after } end
+    search.part, search.after = search.part + 1, nil
   end
-  return { after = after, done = #topics < PAGE_TOPICS }
+  return {}
 end
 `;

@@ -2,7 +2,9 @@
 // every subscriber or in none, and two proxies never both own a client id.
 // ARGV[1] holds a batch of operations as JSON (protocol.ts), and the other arguments are the bodies of their messages.
 
+import { groups } from './groups.ts';
 import { queues } from './queues.ts';
+import { retainedIndex } from './retained-index.ts';
 import { retained } from './retained.ts';
 import { sessions } from './sessions.ts';
 import { state } from './state.ts';
@@ -10,6 +12,39 @@ import { subscriptions } from './subscriptions.ts';
 
 const operations = /* lua */ `
 local fullQueue
+
+-- A client with overlapping subscriptions gets a message once, at the highest of their QoS levels (3.3.4).
+local function targetsOf(message, publisher)
+  local targets, byClient = {}, {}
+  local function include(target, options)
+    target.qos = math.max(target.qos or 0, math.min(options.qos, message.qos))
+    target.retain = target.retain or (message.retain and options.retainAsPublished) or nil
+    if options.identifier then
+      target.identifiers = target.identifiers or {}
+      table.insert(target.identifiers, options.identifier)
+    end
+  end
+  for _, match in ipairs(matchesOf(message.topic)) do
+    for _, member in ipairs(membersOf('subscribers:' .. match.filter)) do
+      local session = liveSession(member.id)
+      if session and not (member.options.noLocal and session == publisher) then
+        if not byClient[member.id] then
+          byClient[member.id] = { session = session }
+          table.insert(targets, byClient[member.id])
+        end
+        include(byClient[member.id], member.options)
+      end
+    end
+    for _, share in ipairs(match.groups) do
+      local session, options = chooseMember(share, message.size)
+      if session then
+        table.insert(targets, { session = session, share = share })
+        include(targets[#targets], options)
+      end
+    end
+  end
+  return targets
+end
 
 local function admits(message, targets)
   if message.retain and not canRetain(message) then return false end
@@ -62,20 +97,9 @@ local function publish(message, publisher)
     end
   end
   for _, session in ipairs(overflowing) do
-    if sessions[session.id] then terminate(session, 'quotaExceeded') end
+    terminate(session, 'quotaExceeded')
   end
   return #targets > 0 and 'accepted' or 'noSubscribers'
-end
-
-local function summaryOf(session)
-  local filters = {}
-  for written, text in each(call('HGETALL', 'subscriptions:' .. session.id)) do
-    table.insert(filters, { filter = written, qos = cjson.decode(text).qos })
-  end
-  return {
-    clientId = session.id, username = session.username, address = session.address, connected = session.node ~= nil,
-    subscriptions = filters[1] and filters, queued = session.count, expiresAt = session.expiresAt,
-  }
 end
 
 local run = { open = open, publish = publish }
@@ -90,32 +114,52 @@ function run.subscribe(wish, session)
   local outcome = subscribe(session, wish.filter, wish.options)
   if not outcome then return false end
   local wanted = wish.retainHandling == 0 or (wish.retainHandling == 1 and outcome == 'new')
-  local hasRetained = wanted and wish.filter == wish.options.filter and candidates(wish.filter, nil, 1)[1]
-  return { sequence = hasRetained and totals.sequence or nil }
+  return { search = wanted and wish.filter == wish.options.filter and startSearch(wish.filter) or nil }
 end
 
 function run.unsubscribe(wish, session) return unsubscribe(session, wish.filter) end
-function run.retained(page, session) return sendRetained(session, page) end
+function run.retained(page, session) return sendRetained(session, page.filter, page.search) end
+function run.held(page, session) return heldPage(session, page.cursor) end
 function run.acknowledge(packet, session) acknowledge(session, packet.packetId) end
 function run.received(packet, session) return markReleased(session, packet.packetId) end
 function run.hold(packet, session) return call('SADD', 'held:' .. session.id, packet.packetId) >= 0 end
 function run.release(packet, session) return call('SREM', 'held:' .. session.id, packet.packetId) == 1 end
 
 function run.terminate(wish)
-  local session = sessionOf(wish.clientId)
+  local session = liveSession(wish.clientId)
   if session then terminate(session, 'administrative') end
   return session and true
 end
 
 function run.list(query)
-  local total, page = 0, {}
-  for _, id in ipairs(call('ZRANGE', 'sessions', 0, -1)) do
-    if string.find(id, query.contains, 1, true) then
-      total = total + 1
-      if total > query.offset and #page < query.limit and sessionOf(id) then table.insert(page, summaryOf(sessionOf(id))) end
-    end
+  local ids = call('ZRANGEBYLEX', 'sessions', query.after and '(' .. query.after or '-', '+', 'LIMIT', 0, 1000)
+  local found = {}
+  for _, id in ipairs(ids) do
+    if string.find(id, query.contains, 1, true) then table.insert(found, id) end
   end
-  return { total = total, sessions = page[1] and page }
+  spend(#ids)
+  return { ids = found[1] and found, after = ids[1000] }
+end
+
+function run.slice(query)
+  local ids = query.limit > 0 and call('ZRANGE', 'sessions', query.offset, query.offset + query.limit - 1) or {}
+  spend(#ids)
+  return { ids = ids[1] and ids, total = call('ZCARD', 'sessions') }
+end
+
+function run.summary(query)
+  local session = liveSession(query.clientId)
+  if not session then return false end
+  local filters, page = {}, call('HSCAN', 'subscriptions:' .. session.id, query.cursor, 'COUNT', 4 * SCAN_COUNT)
+  for written, text in each(page[2]) do
+    table.insert(filters, { filter = written, qos = cjson.decode(text).qos })
+    spend(1 + #text / BYTES_PER_COMMAND)
+  end
+  return {
+    clientId = session.id, username = session.username, address = session.address, connected = session.node ~= nil,
+    subscriptions = filters[1] and filters, queued = session.count, expiresAt = session.expiresAt,
+    cursor = page[1] ~= '0' and page[1] or nil,
+  }
 end
 
 function run.tick()
@@ -154,9 +198,10 @@ end
 if not request.leaving then claimWills() end
 local mine = exchangeParcels()
 saveMessages()
+saveIndex()
 saveState()
-table.insert(mine, 1, cjson.encode({ results = results, drops = drops, fullQueue = fullQueue }))
+table.insert(mine, 1, cjson.encode({ results = results, drops = drops, fullQueue = fullQueue, unfinished = unfinished }))
 return mine
 `;
 
-export const script = [state, queues, subscriptions, retained, sessions, operations].join('');
+export const script = [state, queues, subscriptions, groups, retainedIndex, retained, sessions, operations].join('');

@@ -1,7 +1,8 @@
 // The script's part for the life of a session: connections, takeover, wills, expiry, and the clients of a dead proxy.
+// Whatever depends on the number of a session's subscriptions or messages is done in steps, which `sweep` continues.
 
 export const sessions = /* lua */ `
--- The server does nothing else while it moves these messages.
+-- Each step has to skip the messages that stay in the queue.
 local MAX_HANDED_OVER = 10000
 
 local function takeWill(session)
@@ -50,40 +51,127 @@ local function handOver(entry, mustBeReady)
   return true
 end
 
-local function isMember(session)
-  for _, written in ipairs(call('HKEYS', 'subscriptions:' .. session.id)) do
-    if string.sub(written, 1, 7) == '$share/' then return true end
-  end
-end
-
 -- Connected members take over the shared messages that wait for a client that has left.
+-- session.handOver counts the messages that have been looked at, and those of them that stay.
 local function handOverWaiting(session)
-  if session.count == session.inflight or not isMember(session) then return end
-  local key, before = 'queue:' .. session.id, session.count
-  for at, text in ipairs(call('LRANGE', key, 0, MAX_HANDED_OVER - 1)) do
+  local key, progress, before = 'queue:' .. session.id, session.handOver, session.count
+  local page = call('LRANGE', key, progress.kept, progress.kept + SCAN_COUNT - 1)
+  for at, text in ipairs(page) do
     local entry = cjson.decode(text)
     if handOver(entry, true) then
       charge(session, entry, -1)
-      call('LSET', key, at - 1, '')
+      call('LSET', key, progress.kept + at - 1, '')
     end
   end
-  if session.count < before then call('LREM', key, before - session.count, '') end
+  local moved = before - session.count
+  if moved > 0 then call('LREM', key, moved, '') end
+  spend(#page + progress.kept / SCAN_COUNT)
+  progress.seen, progress.kept = progress.seen + #page, progress.kept + #page - moved
+  if #page < SCAN_COUNT or progress.seen >= MAX_HANDED_OVER then session.handOver = nil end
 end
 
-local function discard(session)
-  local id = session.id
-  fireWill(session)
-  for _, written in ipairs(call('HKEYS', 'subscriptions:' .. id)) do unsubscribe(session, written) end
-  local entries = inflightOf(session)
-  for _, text in ipairs(call('LRANGE', 'queue:' .. id, 0, -1)) do table.insert(entries, cjson.decode(text)) end
-  for _, entry in ipairs(entries) do
-    if not entry.released and not handOver(entry) then drop('sessionEnded') end
-    charge(session, entry, -1)
+-- Reads the next page of a session's subscriptions. session.cursor is nil after the last.
+local function scanSubscriptions(session, pattern)
+  local page = call('HSCAN', 'subscriptions:' .. session.id, session.cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT)
+  session.cursor = page[1] ~= '0' and page[1] or nil
+  spend(SCAN_COUNT / 4)
+  return each(page[2])
+end
+
+-- Continues what follows from a connect or disconnect. A small session is always done at once.
+local function proceed(session)
+  while session.cursor do
+    for share in scanSubscriptions(session, '$share/*') do
+      recordPresence(share, session)
+      if session.count > session.inflight then session.handOver = { seen = 0, kept = 0 } end
+    end
+    if session.cursor and commandsLeft <= 0 then
+      postpone(session)
+      break
+    end
   end
+  if session.node then
+    session.handOver = nil
+    return sendWaiting(session)
+  end
+  while session.handOver and not session.cursor do
+    handOverWaiting(session)
+    if session.handOver and commandsLeft <= 0 then return postpone(session) end
+  end
+end
+
+local function presenceChanged(session)
+  session.cursor, session.handOver = session.subscriptions > 0 and '0' or nil, nil
+  proceed(session)
+end
+
+local function abandon(session, entry)
+  if not entry.released and not handOver(entry) then drop('sessionEnded') end
+  charge(session, entry, -1)
+end
+
+-- Returns whether all subscriptions and messages are gone.
+local function empty(session)
+  while session.cursor do
+    for written in scanSubscriptions(session, '*') do unsubscribe(session, written) end
+    if commandsLeft <= 0 then return false end
+  end
+  for _, entry in ipairs(inflightOf(session)) do
+    if commandsLeft <= 0 then return false end
+    call('HDEL', 'inflight:' .. session.id, entry.packetId)
+    session.inflight, session.inflightBytes = session.inflight - 1, session.inflightBytes - entry.size
+    abandon(session, entry)
+  end
+  while commandsLeft > 0 do
+    local entry = takeWaiting(session)
+    if not entry then return true end
+    abandon(session, entry)
+  end
+  return false
+end
+
+local function forget(id)
   for _, kind in ipairs({ 'session:', 'queue:', 'inflight:', 'held:' }) do call('UNLINK', kind .. id) end
-  call('ZREM', 'sessions', id)
   call('ZREM', 'session-expiry', id)
   sessions[id], storedSessions[id] = false, false
+end
+
+-- Between the steps, the session looks expired to older proxies, so they can finish the job too.
+local function discard(session)
+  if not session.ended then
+    fireWill(session)
+    call('ZREM', 'sessions', session.id)
+    session.ended, session.expiresAt, session.cursor = true, 0, '0'
+  end
+  if empty(session) then return forget(session.id) end
+  unfinished = true
+  call('ZADD', 'session-expiry', 0, session.id)
+end
+
+-- Frees the client id of an ended session that has only messages left. They move to an id that no client can have.
+local function moveAside(session)
+  local id = session.id
+  session.id = LAST .. nextSequence()
+  for _, kind in ipairs({ 'queue:', 'inflight:' }) do
+    if call('EXISTS', kind .. id) == 1 then call('RENAME', kind .. id, prefix .. kind .. session.id) end
+  end
+  forget(id)
+  sessions[session.id] = session
+  call('ZADD', 'session-expiry', 0, session.id)
+end
+
+-- Keeps the id of an ended session for a client whose proxy repeats its request until the subscriptions are gone.
+local function reserve(session, wish)
+  session.username, session.commonName, session.reservedUntil = wish.username, wish.commonName, now + request.leaseMs
+  session.reservedFor = me .. '/' .. wish.connection
+  call('ZADD', 'session-expiry', session.reservedUntil, session.id)
+  return 'again'
+end
+
+local function heldPage(session, cursor)
+  local page = call('SSCAN', 'held:' .. session.id, cursor, 'COUNT', 1000)
+  spend(#page[2])
+  return { held = page[2][1] and page[2], cursor = page[1] ~= '0' and page[1] or nil }
 end
 
 -- With a reason, the proxy that has the connection is told to close it.
@@ -92,7 +180,7 @@ local function detach(session, reason)
   call('SREM', 'clients:' .. session.node, session.id)
   session.node, session.connection = nil, nil
   if session.expirySeconds == 0 then return discard(session) end
-  handOverWaiting(session)
+  presenceChanged(session)
   session.expiresAt = now + session.expirySeconds * 1000
   call('ZADD', 'session-expiry', session.expiresAt, session.id)
   if session.will and session.will.delaySeconds > 0 then
@@ -104,26 +192,36 @@ end
 
 local function terminate(session, reason)
   if session.node then detach(session, reason) end
-  if sessions[session.id] then discard(session) end
+  if not session.ended then discard(session) end
 end
 
 local function open(wish)
-  local id, previous = wish.clientId, sessionOf(wish.clientId)
-  local isUser = previous and (previous.username == wish.username or previous.username == (wish.alias or wish.username))
-  local isOwner = isUser and previous.commonName == wish.commonName
-  if wish.sparesOthers and previous and not isOwner and (previous.node or previous.expiresAt > now) then
+  local id, previous = wish.clientId, liveSession(wish.clientId)
+  local holder = sessions[id]
+  -- A repeated request must not take the session from a later connection.
+  if wish.isRepeated and not (holder and holder.reservedFor == me .. '/' .. wish.connection) then return false end
+  local isUser = holder and (holder.username == wish.username or holder.username == (wish.alias or wish.username))
+  local isOwner = isUser and holder.commonName == wish.commonName
+  if wish.sparesOthers and holder and not isOwner and (holder.node or (holder.reservedUntil or holder.expiresAt) > now) then
     return 'ofAnotherUser'
   end
-  if not previous and (not admitsNewcomer(0) or call('ZCARD', 'sessions') >= limits.maxSessions) then return false end
+  local isNewcomer = not previous and not wish.isRepeated
+  if isNewcomer and (not admitsNewcomer(0) or call('ZCARD', 'sessions') >= limits.maxSessions) then return false end
   local will = wish.will
   if will then
     will.size = #ARGV[wish.body]
     local growth = will.size - (previous and previous.will and previous.will.size or 0)
     -- A client that comes to empty its queue is what frees memory, so it is never kept out.
-    if growth > 0 and not (previous and previous.count > 0) and not admitsNewcomer(growth) then return false end
+    local isWelcome = wish.isRepeated or (previous and previous.count > 0)
+    if growth > 0 and not isWelcome and not admitsNewcomer(growth) then return false end
   end
   if previous and previous.node then detach(previous, 'takenOver') end
-  if sessions[id] and (wish.cleanStart or not isOwner or previous.expiresAt <= now) then discard(previous) end
+  if sessions[id] and (wish.cleanStart or not isOwner or holder.expiresAt <= now) then discard(holder) end
+  if sessions[id] and holder.ended then
+    -- Subscriptions name their session by its client id, so a new session would get their messages.
+    if holder.cursor then return reserve(holder, wish) end
+    moveAside(holder)
+  end
 
   local present = sessions[id] and true
   local session = sessions[id]
@@ -144,9 +242,10 @@ local function open(wish)
   for _, entry in ipairs(inflightOf(session)) do
     if not transmit(session, entry, entry.packetId, true) then acknowledge(session, entry.packetId) end
   end
-  sendWaiting(session)
-  local held = call('SMEMBERS', 'held:' .. id)
-  return { present = present, held = held[1] and held }
+  presenceChanged(session)
+  local result = heldPage(session, 0)
+  result.present = present
+  return result
 end
 
 local function eachDue(key, act)
@@ -182,7 +281,13 @@ end
 local function sweep()
   eachDue('nodes', removeNode)
   eachDueSession('will-times', fireWill)
+  while commandsLeft > 0 do
+    local id = call('SPOP', 'postponed')
+    if not id then break end
+    if liveSession(id) then proceed(sessionOf(id)) end
+  end
   eachDueSession('session-expiry', discard)
   eachDue('retained-expiry', clearRetained)
+  repairIndex()
 end
 `;

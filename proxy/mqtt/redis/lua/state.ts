@@ -13,8 +13,14 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
 -- The server does nothing else during a script, so long jobs stop after this many commands and continue in the next.
 local commandsLeft = 10000
+-- Other work is counted in commands too, such as this many bytes of a topic or filter.
+local BYTES_PER_COMMAND = 256
+-- A long job reads this many entries at a time.
+local SCAN_COUNT = 32
+local function spend(commands) commandsLeft = commandsLeft - commands end
+
 local function call(command, key, ...)
-  commandsLeft = commandsLeft - 1
+  commandsLeft = commandsLeft - 1 - math.floor(#key / BYTES_PER_COMMAND)
   return redis.call(command, prefix .. key, ...)
 end
 
@@ -136,7 +142,7 @@ local function tell(node, event, messageId)
   end
   event.body = messageId and parcel.places[messageId]
   table.insert(parcel.events, event)
-  commandsLeft = commandsLeft - 1
+  spend(1)
   return true
 end
 
@@ -144,7 +150,7 @@ end
 local function exchangeParcels()
   local mine = call('LRANGE', 'inbox:' .. me, 0, -1)
   if #mine > 0 then
-    call('DEL', 'inbox:' .. me)
+    call('UNLINK', 'inbox:' .. me)
     call('HDEL', 'inbox-bytes', me)
   end
   for node, parcel in pairs(parcels) do
@@ -171,6 +177,20 @@ local function sessionOf(id)
     sessions[id] = storedSessions[id] and cjson.decode(storedSessions[id])
   end
   return sessions[id]
+end
+
+-- A session that has ended remains until its subscriptions and messages are removed.
+local function liveSession(id)
+  local session = sessionOf(id)
+  return session and not session.ended and session
+end
+
+-- Whether this run leaves work for the next sweep.
+local unfinished = false
+
+local function postpone(session)
+  unfinished = true
+  call('SADD', 'postponed', session.id)
 end
 
 local function saveState()

@@ -1,4 +1,4 @@
-// The script's part that finds the subscribers of a topic. Filters with wildcards form a tree in the hash `tree`. A node
+// The script's part that keeps subscriptions and finds them. Filters with wildcards form a tree in the hash `tree`. A node
 // is named by a digest of its path, so that its size does not depend on its depth, and counts the subscriptions below it.
 
 export const subscriptions = /* lua */ `
@@ -61,56 +61,13 @@ local function matchesOf(topic)
   return knownMatches[topic]
 end
 
--- The members of a group take turns. Connected ones come first, and among them those that can take a message at once.
-local function chooseMember(share, size)
-  local members = membersOf('members:' .. share)
-  if #members == 0 then return end
-  local groups = 'groups:' .. members[1].options.filter
-  local turn = tonumber(call('HGET', groups, share) or 0)
-  local best, bestRank
-  for step = 0, #members - 1 do
-    local at = (turn + step) % #members + 1
-    local session = sessionOf(members[at].id)
-    local rank = session and (isFull(session, size) and 1 or canSend(session) and 4 or session.node and 3 or 2)
-    if rank and rank > (bestRank or 0) then best, bestRank = at, rank end
-    if rank == 4 then break end
+-- A connected member of a group goes to the end of the line (groups.ts).
+local function recordPresence(share, session)
+  if session.node then
+    call('ZADD', 'connected:' .. share, nextSequence(), session.id)
+  else
+    call('ZREM', 'connected:' .. share, session.id)
   end
-  if not best then return end
-  call('HSET', groups, share, best)
-  return sessionOf(members[best].id), members[best].options
-end
-
--- A client with overlapping subscriptions gets a message once, at the highest of their QoS levels (3.3.4).
-local function targetsOf(message, publisher)
-  local targets, byClient = {}, {}
-  local function include(target, options)
-    target.qos = math.max(target.qos or 0, math.min(options.qos, message.qos))
-    target.retain = target.retain or (message.retain and options.retainAsPublished) or nil
-    if options.identifier then
-      target.identifiers = target.identifiers or {}
-      table.insert(target.identifiers, options.identifier)
-    end
-  end
-  for _, match in ipairs(matchesOf(message.topic)) do
-    for _, member in ipairs(membersOf('subscribers:' .. match.filter)) do
-      local session = sessionOf(member.id)
-      if session and not (member.options.noLocal and session == publisher) then
-        if not byClient[member.id] then
-          byClient[member.id] = { session = session }
-          table.insert(targets, byClient[member.id])
-        end
-        include(byClient[member.id], member.options)
-      end
-    end
-    for _, share in ipairs(match.groups) do
-      local session, options = chooseMember(share, message.size)
-      if session then
-        table.insert(targets, { session = session, share = share })
-        include(targets[#targets], options)
-      end
-    end
-  end
-  return targets
 end
 
 local function subscriptionBytes(session, written) return 256 + 2 * (#session.id + #written) end
@@ -133,7 +90,10 @@ local function subscribe(session, written, options)
   local text, isShared = cjson.encode(options), written ~= options.filter
   call('HSET', 'subscriptions:' .. session.id, written, text)
   call('HSET', (isShared and 'members:' or 'subscribers:') .. written, session.id, text)
-  if isShared then call('HSETNX', 'groups:' .. options.filter, written, 0) end
+  if isShared then
+    call('HSETNX', 'groups:' .. options.filter, written, 0)
+    recordPresence(written, session)
+  end
   knownMembers, knownMatches = {}, {}
   return isFirst and 'new' or 'replaced'
 end
@@ -146,6 +106,7 @@ local function unsubscribe(session, written)
   countSubscription(session, written, options, -1)
   call('HDEL', 'subscriptions:' .. session.id, written)
   call('HDEL', (isShared and 'members:' or 'subscribers:') .. written, session.id)
+  if isShared then call('ZREM', 'connected:' .. written, session.id) end
   if isShared and call('EXISTS', 'members:' .. written) == 0 then call('HDEL', 'groups:' .. options.filter, written) end
   knownMembers, knownMatches = {}, {}
   return true
