@@ -152,3 +152,8 @@ describe('a function on a long text', () => {
     expect(post(answering(`{{ ${call} .req.Body | len }}`), body).text).toBe(length);
   });
 });
+
+it('a template reads a cookie with many spaces in linear time', () => {
+  const headers = HeaderList.of(['Cookie', `b=1;  a=${' '.repeat(3_000_000)}x  ; c=2`]);
+  expect(answering('{{ len (.req.Cookie `a`).Value }}').send('/', { headers }).text).toBe('3000001');
+});

@@ -225,7 +225,7 @@ function cookiesOf(headers: HeaderList, field: string): CookieObject[] {
   const cookies: CookieObject[] = [];
   for (const line of headers.getAll(field)) {
     for (const part of field === 'cookie' ? line.split(';') : [line.split(';', 1)[0] ?? '']) {
-      const [, name, value = ''] = /^\s*([^\s=]+)=(.*?)\s*$/.exec(part) ?? [];
+      const [, name, value = ''] = /^([^\s=]+)=(.*)$/.exec(part.trim()) ?? [];
       if (name !== undefined) cookies.push(new CookieObject(name, headerText(value.replace(/^"(.*)"$/, '$1'))));
     }
   }

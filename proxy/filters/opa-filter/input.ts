@@ -26,7 +26,7 @@ export function inputReader(included: string): ReadInput {
       request: {
         method,
         path,
-        path_parts: path.replace(/^\/+|\/+$/g, '').split('/'),
+        path_parts: path.replace(/^\/+|(?<!\/)\/+$/g, '').split('/'),
         raw_query: textOf(query),
         query: query === '' ? {} : valuesOf(query),
         headers: shown,
