@@ -54,6 +54,16 @@ describe('admission', () => {
     expect([first.closed, errors.length]).toEqual([false, 1]);
   });
 
+  it('keeps the session of a user whom the hook gives the name of their account', async () => {
+    const { broker } = start({ protectsSessions: true });
+    await new Device(broker).connect('a', { username: 'ADA' });
+    const settings = { ...defaultBrokerSettings, protectsSessions: true };
+    broker.configure(settings, { connect: (client) => void (client.username = 'ada') });
+    for (const username of ['ADA', 'Ada']) {
+      expect(await new Device(broker).connect('a', { username })).toMatchObject([{ reasonCode: 0 }]);
+    }
+  });
+
   it('lets a client take over its own connection at the limit of connections', async () => {
     const { broker } = start({ maxConnections: 1 });
     const first = await connected(broker, 'a');
