@@ -121,6 +121,7 @@ function compileServer(
     accessLogFormat: tenantsFormat(read, source.origin, spec.accessLogFormat),
     ...accessLogOf({ accessLog: spec.accessLog }),
   };
+  if (spec.pathMatching === 'AsSent') content.matchesAsSent = true;
   if (spec.tracing !== undefined) {
     const tracing = compileTracing(read, spec.tracing, source.origin);
     content.tracing = tracing.content;

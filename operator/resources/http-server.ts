@@ -244,6 +244,13 @@ const fields = z.strictObject({
     .enum(['Ordered', 'RadixTree', ''])
     .meta({ description: '`Ordered` uses the first path that matches, `RadixTree` the most specific one.' })
     .default('Ordered'),
+  pathMatching: z
+    .enum(['Normalized', 'AsSent'])
+    .meta({
+      description:
+        '`Normalized`, the default, normalises a path such as `//admin` if its spelling changes the route or the decision of a filter. With `AsSent`, such a path can avoid the protection of `/admin`.',
+    })
+    .optional(),
   accessLogFormat: text('Format of access log lines, with variables such as `{{Time}}`.', 4096).default(''),
   accessLog: accessLogSchema
     .meta({ description: 'Which requests are logged, and with which fields. Defaults: the settings of the proxy.' })

@@ -116,8 +116,10 @@ const ownerContent = z.strictObject({
    * otherwise.
    */
   challenges: z.literal(true).optional(),
-  /** Paths are compared without empty segments and dot segments, as in nginx. */
+  /** As in nginx, a path that leads above the root is refused, and a rewrite starts from the normalised path. */
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
+  /** Routes and filters compare the path merely decoded, and never normalise it. */
+  matchesAsSent: z.literal(true).optional().meta({ since: 16 }),
   /** The owner has no hosts to itself. Its paths compete with those of others (router/merged-routes.ts). */
   merged: z.literal(true).optional().meta({ since: 14, protects: true }),
   /** For a merged owner: unmatched requests for its hosts do not go on to an owner of all hosts, who may be another tenant. */

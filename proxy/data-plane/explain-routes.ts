@@ -5,6 +5,7 @@ import { hostText } from '#proxy/contract/host-text.ts';
 import type { HostMatch, PathContent, PipelineContent, RuleContent } from '#proxy/contract/units.ts';
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import { aboveRoot } from '#proxy/primitives/path-readings.ts';
 import { headerText, queryValue } from '#proxy/primitives/request-path.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
 import { compileHost, hostOf } from '#proxy/router/host.ts';
@@ -41,6 +42,7 @@ const mostTried = 2_000;
 
 /** Texts for errors of the router. */
 export const refusalTexts = {
+  BadRequest: aboveRoot,
   NoRoute: 'no path matches',
   MethodNotAllowed: 'the path matches, but not the method',
   ConditionFailed: 'the path matches, but not its header or query conditions',
@@ -163,13 +165,15 @@ function unmetConditions(path: PathContent, head: RequestHead, fits: (only: Part
   return unmet.join(', and ');
 }
 
-function askAlone({ owner, head, ip }: Routed, rule: CompiledRule<PipelineContent>): ProxyErrorCode | null {
+function askAlone({ owner, head, ip, match }: Routed, rule: CompiledRule<PipelineContent>): ProxyErrorCode | null {
   const open = { ...owner.content, rules: [], precedence: owner.precedence, ipFilter: null };
   const alone = compileOwner(owner.name, open, [rule]);
-  if (open.merged !== true) return alone.route(head, ip, new RouteMatch<PipelineContent>());
+  const out = new RouteMatch<PipelineContent>();
+  out.text = match.text;
+  if (open.merged !== true) return alone.route(head, ip, out, out.text);
   const merged = new MergedRoutes<PipelineContent>();
   merged.add(alone);
-  return merged.route(null, head, ip, new RouteMatch<PipelineContent>());
+  return merged.route(null, head, ip, out);
 }
 
 const distances: Partial<Record<Verdict, number>> = { selected: 0, shares: 0, path: 2, host: 3 };

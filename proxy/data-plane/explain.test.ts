@@ -55,6 +55,17 @@ describe('explain', () => {
     });
   });
 
+  it('follows the spelling of a path as the router does', () => {
+    const of = (target: string) => explain({ url: `http://www.test:8080${target}` });
+    expect(of('/x/../v1/a?b')).toMatchObject({
+      answer: 'served by pipeline/web; the path is normalised to /v1/a',
+      path: 2,
+      target: '/a?b',
+    });
+    expect(of('/v1/a/../b')).toMatchObject({ answer: 'served by pipeline/web', target: '/a/../b' });
+    expect(of('/../v1/a')).toMatchObject({ status: 400, answer: '400: the path leads above the root' });
+  });
+
   it('shows branches side by side', () => {
     const node = { filter: 'filter-0', alias: '', namespace: 'DEFAULT', jumpIf: {} };
     const flow = [{ ...node, filter: '', parallel: { branches: [[node, { ...node, filter: 'END' }], [node]] } }];

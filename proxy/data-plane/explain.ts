@@ -22,7 +22,9 @@ import { proxyErrors, type ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
+import { leavesPrefix } from '#proxy/primitives/path-rewrite.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
+import { rawPathOf, targetOfUrl } from '#proxy/primitives/request-path.ts';
 import { applyRoute } from '#proxy/router/apply.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
 import type { HostOwner } from '#proxy/listeners/sni-table.ts';
@@ -34,7 +36,7 @@ import { RouteMatch } from '#proxy/router/route-match.ts';
 import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
 import { explainCertificate } from './explain-certificate.ts';
 import { considerRoutes, mayHaveHost, mostLines, refusalTexts, withoutShare } from './explain-routes.ts';
-import { isAcmeChallenge } from '#proxy/requests/request-rules.ts';
+import { isAcmeChallenge, isPlainChallenge } from '#proxy/requests/request-rules.ts';
 import { statedServers } from '#proxy/upstream/endpoint-servers.ts';
 import { hostOwnerOf } from './routes.ts';
 
@@ -72,7 +74,7 @@ export function explainRequest(
   return explain(units, listener.unit.name, {
     method: query['method'] ?? 'GET',
     authority: url.host,
-    target: `${url.pathname}${url.search}`,
+    target: targetOfUrl(query['url'] ?? ''),
     scheme: url.protocol === 'https:' ? 'https' : 'http',
     headers: name === undefined || value === undefined ? [] : [[name, value]],
     ip: query['ip'] ?? '127.0.0.1',
@@ -101,7 +103,7 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   const refused = refusedAlways(question);
   if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
   const match = new RouteMatch<PipelineContent>();
-  const solver = isAcmeChallenge(head.target) ? table.chooseSolver(head.authority) : null;
+  const solver = isPlainChallenge(head.target) ? table.chooseSolver(head.authority) : null;
   const solved = solver !== null && solver.route(head, question.ip, match) !== 'NoRoute';
   let refusal = solved
     ? solver.route(head, question.ip, match)
@@ -162,17 +164,21 @@ interface Found {
 }
 
 function explained(found: Found): Explanation {
-  const { units, owner, match, refusal, ip, listener } = found;
+  const { units, owner, match, ip, listener } = found;
   const slot = match.slot;
   const sent = { ...found.head, headers: found.head.headers.clone() };
-  applyRoute(match, sent, ip, { version: '1.1', peer: {} });
-  const redirected = refusal === null && found.scheme !== 'https' && !isAcmeChallenge(match.text);
+  const isInside = applyRoute(match, sent, ip, { version: '1.1', peer: {} });
+  const redirected = found.refusal === null && found.scheme !== 'https' && !isPlainChallenge(found.head.target);
   const redirect = redirected ? (match.path?.redirect ?? null) : null;
+  const leaves = !isInside && found.refusal === null && redirect === null;
+  const refusal = leaves ? 'BadRequest' : found.refusal;
+  const answer = leaves ? `400: ${leavesPrefix}` : answerOf(refusal, slot?.name ?? null);
+  const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
   const rivals = rivalsOf(found);
   const losing = (name: string): string =>
     `${name} (${originsOf(units, name).join(', ')}): also claims the host, but ${owner.name} takes precedence`;
   return {
-    answer: redirect === null ? answerOf(refusal, slot?.name ?? null) : `${redirect.status}: redirected to HTTPS`,
+    answer: redirect === null ? answer + form : `${redirect.status}: redirected to HTTPS`,
     status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
     listener,
     owner: owner.name,
@@ -183,7 +189,7 @@ function explained(found: Found): Explanation {
     pipeline: slot === null ? null : pipelineOf(units, slot, match.path?.through ?? []),
     before: owner.content.before,
     after: owner.content.after,
-    target: match.path === null ? null : sent.target,
+    target: match.path === null || !isInside ? null : sent.target,
     ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
     others: cut(rivals.map(losing)),
     rivals: rivals.slice(0, mostLines),

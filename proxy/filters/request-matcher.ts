@@ -2,8 +2,8 @@
 // The hash is that of Easegress, so clients stay in their group after a migration.
 
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { fnv1 } from '#proxy/primitives/fnv.ts';
+import { matchPath } from './path-match.ts';
 import { compileStringMatcher, type StringTest } from './string-matcher.ts';
 import type { RequestMatcher } from './pool-schema.ts';
 
@@ -46,14 +46,15 @@ function compileGeneral(matcher: RequestMatcher): RequestTest {
     methods: methods as readonly string[],
     test: compileStringMatcher(url),
   }));
-  return (request) => {
-    if (headers.length > 0 && !headersFit(headers, all, request)) return false;
-    if (urls.length === 0) return true;
-    const path = decodedPathOf(request.target);
+  const urlsFit = (path: string, { method }: PipelineRequest): boolean => {
     for (const { methods, test } of urls) {
-      if ((methods.length === 0 || methods.includes(request.method)) && test(path)) return true;
+      if ((methods.length === 0 || methods.includes(method)) && test(path)) return true;
     }
     return false;
+  };
+  return (request, ctx) => {
+    if (headers.length > 0 && !headersFit(headers, all, request)) return false;
+    return urls.length === 0 || matchPath(ctx, request, urlsFit);
   };
 }
 

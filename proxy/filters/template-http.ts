@@ -6,6 +6,7 @@ import type { Peer, PeerTls } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
+import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { textOfBytes } from '#proxy/template/bytes.ts';
 import { Fault, LimitFault } from '#proxy/template/errors.ts';
@@ -308,11 +309,13 @@ export class RequestObject extends MessageObject {
   readonly type = '*httpprot.builderRequest';
   readonly request: PipelineRequest;
   readonly peer: Peer;
+  readonly sentTarget: string;
 
-  constructor(request: PipelineRequest, body: Buffer | null, peer: Peer) {
+  constructor(request: PipelineRequest, body: Buffer | null, { peer, sentTarget }: { peer: Peer; sentTarget: string }) {
     super(request.headers, body);
     this.request = request;
     this.peer = peer;
+    this.sentTarget = sentTarget;
   }
 
   protected override read<T>(parser: (body: Buffer) => T): T {
@@ -344,6 +347,8 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
       Method: ({ request }) => request.method,
       URL: ({ request }) => new UrlObject(request.target),
       RequestURI: ({ request }) => request.target,
+      NormalizedPath: ({ request }) => normalizedPathOf(request.target),
+      SentTarget: ({ sentTarget }) => sentTarget,
       Host: ({ request }) => request.authority,
       RemoteAddr: ({ peer: { address, port } }) => `${address.includes(':') ? `[${address}]` : address}:${port}`,
       TLS: ({ peer: { tls } }) => (tls === undefined ? null : new TlsObject(tls)),

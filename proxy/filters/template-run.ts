@@ -170,7 +170,7 @@ class TemplateData extends GoMap {
 
   private request(request: PipelineRequest | undefined): unknown {
     if (request === undefined) return null;
-    return this.objectOf(request, (body) => new RequestObject(request, body, this.ctx.peer));
+    return this.objectOf(request, (body) => new RequestObject(request, body, this.ctx));
   }
 
   private response(response: PipelineResponse | undefined): unknown {

@@ -57,6 +57,8 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   sentAuthority: string;
   /** Set by the request path. */
+  matchesAsSent = false;
+  /** Set by the request path. */
   pathPrefix = '';
   /** Set by the request path. */
   maxBodySize = -1;
@@ -248,6 +250,7 @@ export class Context implements RequestContext {
     branch.requestId = this.requestId;
     branch.sentTarget = this.sentTarget;
     branch.sentAuthority = this.sentAuthority;
+    branch.matchesAsSent = this.matchesAsSent;
     branch.arrival = this.arrival;
     branch.trace = this.trace;
     branch.packet = this.packet;

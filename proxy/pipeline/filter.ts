@@ -99,6 +99,8 @@ export interface RequestContext {
   readonly sentTarget: string;
   /** The same for `request.authority`. */
   readonly sentAuthority: string;
+  /** Paths are compared merely decoded, and never normalised. */
+  readonly matchesAsSent: boolean;
   /** `pathPrefix` of the route that the request took; `` when it has none. */
   readonly pathPrefix: string;
   /** Bytes that the body of the client's request may have; -1 = any number. */

@@ -7,6 +7,7 @@
 
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import { PathError } from '#proxy/primitives/path-readings.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
 import type { Context, FlowEnd, RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
@@ -162,16 +163,16 @@ export class PipelineInstance implements RunningFlow {
     ctx.steps.push(step);
   }
 
-  /** A filter threw or rejected: the client gets 500 (or 414), the flow is over, the connection lives. */
+  /** A filter threw or rejected: the client gets 500 (or 400 or 414), the flow is over, the connection lives. */
   fail(ctx: Context, thrown: unknown): void {
     const node = this.nodes[ctx.node] as FlowNode;
-    // Caused by the request: its path is too long for a regular expression of the filter.
-    const tooLong = thrown instanceof EffortError;
-    if (!tooLong) misuse.failures++;
+    // The first two are caused by the path of the request.
+    const code =
+      thrown instanceof EffortError ? 'UriTooLong' : thrown instanceof PathError ? 'BadRequest' : 'FilterFailed';
+    if (code === 'FilterFailed') misuse.failures++;
     endTurn(ctx);
     this.record(ctx, node, 'failed');
     const reason = thrown instanceof Error ? thrown.message : String(thrown);
-    const code = tooLong ? 'UriTooLong' : 'FilterFailed';
     const error = new ProxyError(code, `filter ${node.name}: ${reason}`, { cause: thrown });
     ctx.fail(error);
     ctx.answer = { status: error.status, reason: '', headers: new HeaderList(), body: null };

@@ -1,5 +1,7 @@
-// The path of a request target as every decision reads it: percent-decoded exactly once. Router and filters share
-// this one reading, so that a spelling (`/%61dmin`) that leads to a route cannot slip past a limit on that path.
+// The path of a request target, percent-decoded exactly once, so that `/%61dmin` matches what `/admin` matches. Decisions also
+// need its other readings (path-readings.ts).
+
+import { isUtf8 } from 'node:buffer';
 
 /**
  * An invalid escape (`%zz`) is kept and all others are decoded, so a broken escape at the end cannot hide the rest of a
@@ -45,18 +47,21 @@ function hexDigit(c: number): number {
   return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
 function decodeLossless(bytes: Buffer): string {
   let text = '';
+  let valid = 0;
   let i = 0;
   while (i < bytes.length) {
-    const size = characterSize(bytes[i] as number);
-    const character = size === 0 ? null : decodeStrict(bytes.subarray(i, i + size));
-    text += character ?? String.fromCharCode(0xdc00 + (bytes[i] as number));
-    i += character === null ? 1 : size;
+    const lead = bytes[i] as number;
+    const size = characterSize(lead);
+    if (size === 1 || (size > 1 && ((bytes[i + 1] ?? 0) & 0xc0) === 0x80 && isUtf8(bytes.subarray(i, i + size)))) {
+      i += size;
+      continue;
+    }
+    text += (valid === i ? '' : bytes.toString('utf8', valid, i)) + String.fromCharCode(0xdc00 + lead);
+    valid = ++i;
   }
-  return text;
+  return text + bytes.toString('utf8', valid);
 }
 
 function characterSize(lead: number): number {
@@ -69,9 +74,5 @@ function characterSize(lead: number): number {
 
 /** Decodes UTF-8; null if the bytes are invalid. */
 export function decodeStrict(bytes: Buffer): string | null {
-  try {
-    return strict.decode(bytes);
-  } catch {
-    return null; // TextDecoder with `fatal` throws for anything that is not UTF-8
-  }
+  return isUtf8(bytes) ? bytes.toString('utf8') : null;
 }

@@ -36,6 +36,7 @@ let allowed = maxEffort;
 /** Milliseconds, counted from when more than `maxEffort` was first asked for. */
 let patience = 0;
 let patientUntil = 0;
+let isAccountShared = false;
 
 /** Throws EffortError for texts that are too long for their expressions. */
 function spend(steps: number): void {
@@ -54,10 +55,22 @@ function spend(steps: number): void {
  * be overlooked.
  */
 export function beginEffort(milliseconds = 0): void {
+  if (isAccountShared) return;
   effort = 0;
   allowed = maxEffort;
   patience = milliseconds;
   patientUntil = 0;
+}
+
+/** For a question that is asked several times: within `ask`, beginEffort() begins no further account. */
+export function inOneAccount<T>(ask: () => T): T {
+  beginEffort();
+  isAccountShared = true;
+  try {
+    return ask();
+  } finally {
+    isAccountShared = false;
+  }
 }
 
 export class EffortError extends Error {
@@ -78,6 +91,8 @@ export interface Regexp {
   testWhole(text: string): boolean;
   /** Replaces every match, with Go's template syntax: `$1`, `$name`, `${name}`, `$$`. Unknown groups are empty. */
   replaceAll(text: string, replacement: string): string;
+  /** The same in pieces: in turn text of `replacement`, and text from `source`, which is as long as `text`. */
+  replacedPieces(text: string, replacement: string, source: string): string[];
   /** Where `text` matches, from left to right, as Go's FindAll finds it; at most `most`, < 0 = all. */
   matches(text: string, most: number): [start: number, end: number][];
   /** What the first group of the first match holds; null without a match or a group. */
@@ -208,6 +223,19 @@ class LinearRegexp implements Regexp {
   }
 
   replaceAll(text: string, replacement: string): string {
+    let out = '';
+    this.replace(text, replacement, (written, start, end) => (out += written + text.slice(start, end)));
+    return out;
+  }
+
+  replacedPieces(text: string, replacement: string, source: string): string[] {
+    const pieces: string[] = [];
+    this.replace(text, replacement, (written, start, end) => pieces.push(written, source.slice(start, end)));
+    return pieces;
+  }
+
+  /** `add` gets the result bit by bit: text of the replacement, and then a range of `text`. */
+  private replace(text: string, replacement: string, add: (written: string, start: number, end: number) => void): void {
     if (replacement !== this.template) {
       // A path has one replacement, so remembering the last one parses each once.
       this.parts = parseTemplate(replacement, this.re2.namedGroups());
@@ -215,7 +243,6 @@ class LinearRegexp implements Regexp {
     }
     const { parts } = this;
     const matcher = this.engine(0).matcher(text);
-    let out = '';
     let copied = 0;
     let from = 0;
     // Go's loop: an empty match right behind another match is not replaced, and every turn moves on by one character.
@@ -225,18 +252,18 @@ class LinearRegexp implements Regexp {
       if (!matcher.find(from)) break;
       const start = matcher.start(0);
       const end = matcher.end(0);
-      out += text.slice(copied, start);
+      add('', copied, start);
       if (end > copied || start === 0) {
         for (const part of parts) {
-          if (typeof part === 'string') out += part;
-          else if (part <= matcher.groupCount()) out += matcher.group(part) ?? '';
+          if (typeof part === 'string') add(part, 0, 0);
+          else if (part <= matcher.groupCount()) add('', matcher.start(part), matcher.end(part));
         }
       }
       copied = end;
       const step = (text.codePointAt(from) ?? 0) > 0xffff ? 2 : 1;
       from = from + step > end ? from + step : end;
     }
-    return out + text.slice(copied);
+    add('', copied, text.length);
   }
 
   matches(text: string, most: number): [start: number, end: number][] {

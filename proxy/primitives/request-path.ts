@@ -1,10 +1,4 @@
-// The request target as the router reads it.
-//
-// One reading for the decision and for the upstream (no bypass by spelling): rules are compared with the path
-// percent-decoded exactly once, and what goes upstream is either the bytes that came in, untouched, or a path made
-// from that same decoded text and escaped again. Dot segments, empty segments, backslashes and `;` parameters are
-// ordinary text in both (Easegress normalises nothing), so `/a/../admin` is decided as what it is forwarded as:
-// a path below `/a`.
+// The parts of a request target, and how text is escaped for them. path-readings.ts says how paths are compared.
 
 import { decodeEscapes, decodeStrict, escapeAt } from '#proxy/primitives/decoded-path.ts';
 
@@ -20,14 +14,26 @@ export function rawQueryOf(target: string): string {
   return question === -1 ? '' : target.slice(question);
 }
 
+/** Path and query of a URL with a host, as they are spelt. `URL` would resolve dot segments and backslashes. */
+export function targetOfUrl(url: string): string {
+  const [, rest = ''] = /^[^:]*:[/\\]*[^/\\?#]*([^#]*)/.exec(url.trim()) ?? [];
+  const target = escapeAllBut(rest, (c) => c > 0x20 && c < 0x7f);
+  return target.startsWith('/') ? target : `/${target}`;
+}
+
 /**
  * Percent-encodes what RFC 3986 3.3 does not allow in a path. The result is printable ASCII without spaces, `?` and
  * `#`: it can neither end the request line nor begin a query. It always begins with `/`, because it follows an
  * authority.
  */
 export function escapePath(path: string): string {
-  const escaped = escapeAllBut(path, isPathChar);
+  const escaped = escapeInPath(path);
   return escaped.startsWith('/') ? escaped : `/${escaped}`;
+}
+
+/** The same for a part of a path. */
+export function escapeInPath(text: string): string {
+  return escapeAllBut(text, isPathChar);
 }
 
 /** Percent-encodes what no URL has, and leaves alone what has a meaning in one. The result is printable ASCII. */
@@ -107,7 +113,7 @@ function escapeBytes(text: string, isSafe: (c: number) => boolean): string {
     const c = text.charCodeAt(i);
     if (isSafe(c)) {
       out += text[i];
-    } else if (c >= 0xdc80 && c <= 0xdcff) {
+    } else if (c >= 0xdc00 && c <= 0xdcff) {
       out += hex(c - 0xdc00);
     } else {
       const character = String.fromCodePoint(text.codePointAt(i) as number);

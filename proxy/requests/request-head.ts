@@ -16,12 +16,13 @@ export interface Named {
   readonly requestId: string;
 }
 
+/** Null if the rewritten path would leave its prefix. */
 export function prepareRequest<T>(
   exchange: Exchange,
   match: RouteMatch<T>,
   { realIp, requestId }: Named,
   trusted: CidrSet,
-): PipelineRequest {
+): PipelineRequest | null {
   const { head, body, peer, tunnel } = exchange;
   const { authority: host, headers, scheme: received } = head;
   const scheme = schemeOf(exchange, trusted);
@@ -38,8 +39,7 @@ export function prepareRequest<T>(
   // Forwarding headers come first, so that variables of the route see the corrected values and headers that the route sets
   // are not overwritten.
   writeForwarded(headers, { peer: peer.address, scheme: received, host, requestId }, trusted);
-  applyRoute(match, request, realIp, exchange);
-  return request;
+  return applyRoute(match, request, realIp, exchange) ? request : null;
 }
 
 /** The client's protocol, from a trusted peer or from the connection. Must be called before the headers are changed. */

@@ -1,6 +1,8 @@
 // Small rules that apply to requests of all owners and routes.
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import { isAmbiguous } from '#proxy/primitives/path-readings.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
 
 const acmePrefix = '/.well-known/acme-challenge/';
 
@@ -9,6 +11,11 @@ const acmePrefix = '/.well-known/acme-challenge/';
  */
 export function isAcmeChallenge(path: string): boolean {
   return path.startsWith(acmePrefix);
+}
+
+/** Only such a target gets the exceptions for challenges. Another may lead elsewhere, as with `..`. */
+export function isPlainChallenge(target: string): boolean {
+  return isAcmeChallenge(target) && !isAmbiguous(rawPathOf(target));
 }
 
 /** For the gateway's own responses to OPTIONS, and to TRACE, which it refuses (RFC 9110 9.3.7, 9.3.8). */

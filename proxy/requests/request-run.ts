@@ -54,6 +54,7 @@ export class RequestRun {
   private settersKey = '';
   private pathIndex = -1;
   private pathPrefix = '';
+  private matchesAsSent = false;
   private accessLogFormat = '';
   private ownerLog: RequestRecord['ownerLog'] = undefined;
   private pathLog: RequestRecord['pathLog'] = undefined;
@@ -114,6 +115,7 @@ export class RequestRun {
     this.settersKey = path?.settersKey ?? '';
     this.pathIndex = path?.index ?? -1;
     this.pathPrefix = path?.prefix ?? '';
+    this.matchesAsSent = owner?.content.matchesAsSent === true;
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
     this.ownerLog = owner?.content.accessLog;
     this.pathLog = path?.accessLog;
@@ -196,6 +198,7 @@ export class RequestRun {
     this.ctx.requestId = this.requestId;
     this.ctx.sentTarget = this.target;
     this.ctx.sentAuthority = this.authority;
+    this.ctx.matchesAsSent = this.matchesAsSent;
     this.ctx.pathPrefix = this.pathPrefix;
     this.ctx.maxBodySize = limit;
     this.ctx.arrival = this.arrival;

@@ -12,6 +12,8 @@ import type { Exchange, ExchangeHandler, PeerTls } from '#proxy/exchange/exchang
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { overBudget } from '#proxy/exchange/memory-budget.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { aboveRoot } from '#proxy/primitives/path-readings.ts';
+import { leavesPrefix } from '#proxy/primitives/path-rewrite.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
 import { hostOf } from '#proxy/router/host.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
@@ -20,7 +22,7 @@ import { newRequestId, requestIdOf } from '#proxy/router/request-id.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { RequestRun, internalError } from './request-run.ts';
 import { prepareRequest, schemeOf } from './request-head.ts';
-import { allowedMethods, isAcmeChallenge, maxForwards } from './request-rules.ts';
+import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
 
 export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler {
   // Reused by all requests of the listener, because looking up a route and reading the result is synchronous.
@@ -66,7 +68,7 @@ function serve(
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
 
-  const solver = isAcmeChallenge(target) ? listener.hosts.chooseSolver(head.authority) : null;
+  const solver = isPlainChallenge(target) ? listener.hosts.chooseSolver(head.authority) : null;
   const solved = solver !== null && solver.route(head, run.realIp, match) !== 'NoRoute';
   const owner = solved ? solver : listener.hosts.choose(head.authority);
   const refusal = solved ? solver.route(head, run.realIp, match) : listener.hosts.route(owner, head, run.realIp, match);
@@ -83,11 +85,11 @@ function serve(
   // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
   const challenge = isAcmeChallenge(match.text);
   if (challenge && winner.content.semantics !== 'longest') return run.refuse('RouteUnavailable');
-  if (refusal !== null) return run.refuse(refusal);
+  if (refusal !== null) return run.refuse(refusal, undefined, refusal === 'BadRequest' ? aboveRoot : '');
 
   const redirect = match.path?.redirect ?? null;
   // A client that used https up to a trusted load balancer must not be redirected in a loop.
-  if (redirect !== null && !challenge && schemeOf(exchange, port.trustedPeers) !== 'https') {
+  if (redirect !== null && !isPlainChallenge(target) && schemeOf(exchange, port.trustedPeers) !== 'https') {
     return run.respondEmpty(redirect.status, HeaderList.of(['Location', httpsUrl(head, redirect.port)]));
   }
   const main = match.slot?.current ?? null;
@@ -105,6 +107,7 @@ function serve(
     if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
   }
   const request = prepareRequest(exchange, match, run, port.trustedPeers);
+  if (request === null) return run.refuse('BadRequest', undefined, leavesPrefix);
   run.start(request, match.clientMaxBodySize);
 }
 

@@ -56,8 +56,8 @@ describe('rewriteTarget', () => {
     [
       'prefix: the rest keeps its bytes',
       { pathPrefix: '/a', rewriteTarget: '/x' },
-      '/a/%2e%2E/b%2Fc',
-      '/x/%2e%2E/b%2Fc',
+      '/a/b/%2e%2E/b%2Fc',
+      '/x/b/%2e%2E/b%2Fc',
     ],
     ['prefix: an encoded prefix', { pathPrefix: '/é/', rewriteTarget: '/x/' }, '/%c3%A9%2F%c3%a9', '/x/%c3%a9'],
     ['prefix: a broken escape behind it', { pathPrefix: '/a', rewriteTarget: '/x' }, '/%61%zz', '/x%zz'],
@@ -69,6 +69,12 @@ describe('rewriteTarget', () => {
       { pathRegexp: '^/a', rewriteTarget: '/b' },
       '/a/%ff%C3%A9%c3',
       '/b/%FF%C3%A9%C3',
+    ],
+    [
+      'expression: escaped separators stay',
+      { pathRegexp: '^/a/(.*)', rewriteTarget: '/b/$1' },
+      '/a/%2f/%C3%A9%3b;',
+      '/b/%2F/%C3%A9%3B;',
     ],
     ['expression: a broken escape means itself', { pathRegexp: '^/a', rewriteTarget: '/b' }, '/a%zz', '/b%25zz'],
     [
@@ -88,6 +94,7 @@ describe('rewriteTarget', () => {
     ['/u/*', '/fixed', '/u/7', '/fixed'],
     ['/u/list', '/all', '/u/list', '/all'],
     ['/u/{id}', '/x/{id}', '/u/a%20b%3f', '/x/a%20b%3F'],
+    ['/u/{id}/of/*', '/x/{EG_WILDCARD}/{id}', '/u/%C3%A9%3B/of/a%2Fb', '/x/a%2Fb/%C3%A9%3B'],
     ['/u/{id}', '', '/u/a%20b', '/u/a%20b'],
   ])('as a pattern %s to %s: %s becomes %s', (pattern, rewriteTarget, target, expected) => {
     expect(applied({ path: pattern, rewriteTarget }, request(target), { radix: true }).target).toBe(expected);
@@ -116,6 +123,7 @@ describe('rewriteTarget', () => {
         const target = `/p${pieces.join('')}`;
         const fields = kind === 'prefix' ? { pathPrefix: '/p' } : { pathRegexp: '^/p' };
         const result = applied({ ...fields, rewriteTarget: '/q' }, request(target)).target;
+        fc.pre(result !== target || !decodedPathOf(target).includes('/..'));
         expect(decodedPathOf(result)).toBe(`/q${decodedPathOf(target).slice(2)}`);
         if (kind === 'regexp') expect(result).toMatch(/^\/[\w!$&'()*+,./:;=@~%-]*$/);
       }),

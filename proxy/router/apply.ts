@@ -5,7 +5,8 @@
 import type { Peer, RequestHead } from '#proxy/exchange/exchange.ts';
 import { renderTemplate } from './header-template.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
+import { joinedPath, replacedPath, withMarkedEscapes, withoutHost } from '#proxy/primitives/path-rewrite.ts';
+import { escapeInPath, escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
 import type { RouteMatch } from './route-match.ts';
 import type { CompiledPath } from './rule.ts';
 
@@ -16,16 +17,20 @@ export interface Client {
   readonly peer: Pick<Peer, 'tls'>;
 }
 
-/** `match` must be what route() filled for this request. */
-export function applyRoute<T>(match: RouteMatch<T>, request: RequestHead, realIp: string, client: Client): void {
+/** `match` must be what route() filled for this request. False if the rewritten path would leave its prefix. */
+export function applyRoute<T>(match: RouteMatch<T>, request: RequestHead, realIp: string, client: Client): boolean {
   const { path } = match;
-  if (path === null) return;
+  if (path === null) return true;
+  if (match.target !== null) request.target = match.target;
   if (path.setters.length > 0) {
     const { version, peer } = client;
     setHeaders(match, path, { head: request, realIp, version, captures: match.captures, tls: peer.tls });
   }
-  if (match.sendsText) request.target = escapePath(match.text) + rawQueryOf(request.target);
-  if (path.rewriteTarget !== '') request.target = rewritten(match, path, request.target);
+  if (path.rewriteTarget === '') return true;
+  const raw = rawPathOf(request.target);
+  const rewritten = rewrittenPath(match, raw);
+  if (rewritten !== null) request.target = withoutHost(rewritten, raw) + rawQueryOf(request.target);
+  return rewritten !== null;
 }
 
 function setHeaders<T>(match: RouteMatch<T>, path: CompiledPath<T>, scope: Parameters<typeof renderTemplate>[1]): void {
@@ -40,37 +45,38 @@ function setHeaders<T>(match: RouteMatch<T>, path: CompiledPath<T>, scope: Param
   }
 }
 
-function rewritten<T>(match: RouteMatch<T>, path: CompiledPath<T>, target: string): string {
-  const query = rawQueryOf(target);
-  if (match.owner?.content.semantics === 'radix') return rewrittenByPattern(match, target) + query;
-  const { text } = match;
+/** What the route makes of the raw path that it has matched. Null if that would leave its prefix. */
+export function rewrittenPath<T>(match: RouteMatch<T>, raw: string): string | null {
+  const { path, text } = match;
+  if (path === null || path.rewriteTarget === '') return raw;
+  if (match.owner?.content.semantics === 'radix') return rewrittenByPattern(match, raw);
   const { rewriteTarget } = path;
-  if (match.owner?.content.semantics === 'longest') return rewrittenByElements(path, text, target) + query;
+  if (match.owner?.content.semantics === 'longest') return rewrittenByElements(path, text, raw);
   // Use Easegress's precedence, regardless of which path field matched.
-  if (path.exact !== '' && path.exact === text) return escapePath(rewriteTarget) + query;
+  if (path.exact !== '' && path.exact === text) return escapePath(rewriteTarget);
   if (path.prefix !== '' && text.startsWith(path.prefix)) {
-    return escapePath(rewriteTarget) + rawRest(rawPathOf(target), path.prefixBytes) + query;
+    return joinedPath([escapePath(rewriteTarget), rawRest(raw, path.prefixBytes)]);
   }
-  if (path.regexp === null) return target;
-  return escapePath(path.regexp.replaceAll(text, rewriteTarget)) + query;
+  return path.regexp === null ? raw : replacedPath(raw, path.regexp, rewriteTarget);
 }
 
 /** Joins the target and the rest of the path, with a single slash between them if either has one. */
-function rewrittenByElements<T>({ rewriteTarget, prefix }: CompiledPath<T>, text: string, target: string): string {
+function rewrittenByElements<T>({ rewriteTarget, prefix }: CompiledPath<T>, text: string, raw: string): string | null {
   const bare = prefix.endsWith('/') ? prefix.slice(0, -1) : prefix;
   if (text.length <= bare.length || !text.startsWith(`${bare}/`) || prefix === '') return escapePath(rewriteTarget);
   const above = rewriteTarget.endsWith('/') ? rewriteTarget.slice(0, -1) : rewriteTarget;
   // A path that was normalised no longer lines up with its bytes.
-  const raw = text === decodedPathOf(target) ? rawPathOf(target) : escapePath(text);
-  const rest = rawRest(raw, Buffer.byteLength(bare, 'utf8'));
-  return above === '' ? rest : escapePath(above) + rest;
+  const rest = rawRest(text === decodedPathOf(raw) ? raw : escapePath(text), Buffer.byteLength(bare, 'utf8'));
+  return joinedPath([escapeInPath(above), rest]);
 }
 
-function rewrittenByPattern<T>(match: RouteMatch<T>, target: string): string {
-  if (match.rewrite === null) return rawPathOf(target);
-  let text = '';
-  for (const part of match.rewrite) {
-    text += 'text' in part ? part.text : (match.captures?.get(part.capture) ?? '');
+function rewrittenByPattern<T>({ rewrite, captures, text }: RouteMatch<T>, raw: string): string | null {
+  if (rewrite === null) return raw;
+  const source = text === raw ? text : withMarkedEscapes(raw);
+  const pieces: string[] = [];
+  for (const part of rewrite) {
+    if ('text' in part) pieces.push(escapeInPath(part.text), '');
+    else pieces.push('', escapeInPath(captures?.within(source, part.capture) ?? ''));
   }
-  return escapePath(text);
+  return joinedPath(pieces);
 }

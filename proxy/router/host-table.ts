@@ -5,12 +5,14 @@
 import type { OwnerContent } from '#proxy/contract/units.ts';
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
+import { plainPathOf } from '#proxy/primitives/path-readings.ts';
 import { type CompiledHost, hostOf } from './host.ts';
 import { HostIndex, specificityOf } from './host-index.ts';
 import { MergedRoutes } from './merged-routes.ts';
 import { comparePrecedence, type OwnerRouter } from './owner.ts';
 import type { RouteMatch } from './route-match.ts';
 import { ServerNames } from './server-names.ts';
+import { settledRoute } from './settled-route.ts';
 
 interface Entry<T> {
   readonly owner: OwnerRouter<T>;
@@ -87,8 +89,35 @@ export class HostTable<T = unknown> {
 
   /** Routes a request among `owner`, which choose() returned, and the merged owners. See OwnerRouter.route(). */
   route(owner: OwnerRouter<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
+    const plain = plainPathOf(head.target);
+    if (plain === null) return this.routeSpelling(owner, head, realIp, out);
+    out.text = plain;
+    return this.lookup(owner, head, realIp, out);
+  }
+
+  private routeSpelling(
+    owner: OwnerRouter<T> | null,
+    head: RequestHead,
+    realIp: string,
+    out: RouteMatch<T>,
+  ): ProxyErrorCode | null {
+    if (owner?.content.matchesAsSent === true) {
+      const host = hostOf(head.authority) ?? '';
+      // The setting of an HTTPServer must not weaken the routes that compete with it.
+      if (this.merged.specificity(host) <= this.owners.specificity(host)) return owner.route(head, realIp, out);
+    }
+    return settledRoute(head.target, (into) => this.lookup(owner, head, realIp, into), out);
+  }
+
+  /** For the reading of the path in `out.text`. */
+  private lookup(
+    owner: OwnerRouter<T> | null,
+    head: RequestHead,
+    realIp: string,
+    out: RouteMatch<T>,
+  ): ProxyErrorCode | null {
     if (owner === null) return this.merged.route(null, head, realIp, out);
-    if (this.merged.isEmpty) return owner.route(head, realIp, out);
+    if (this.merged.isEmpty) return owner.route(head, realIp, out, out.text);
     const specificity = this.owners.specificity(hostOf(head.authority) ?? '');
     return this.merged.route({ owner, specificity }, head, realIp, out);
   }

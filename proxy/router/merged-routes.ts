@@ -4,15 +4,10 @@
 //
 //   Ingresses ('longest')   by the same rule: host, then path, then conditions. The compiler has settled ties by age.
 //   any other owner         keeps the whole host, unless a route has a more specific host and a matching path.
-//
-// All competitors see the same normalized path. Otherwise `/public/../admin` would lead past a route with a login.
 
 import type { ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { RequestHead } from '#proxy/exchange/exchange.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { normalPath } from '#proxy/primitives/normal-path.ts';
 import { beginEffort } from '#proxy/primitives/regexp.ts';
-import { escapePath, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { hostOf } from './host.ts';
 import { HostIndex, regexpSpecificity, specificityOf } from './host-index.ts';
 import { type Asked, compareConditions, type Entry, MatchIndex, pathRank } from './match-index.ts';
@@ -28,8 +23,6 @@ export interface Rival<T> {
 }
 
 type Placed<T> = readonly [index: MatchIndex<T>, entry: Entry<T>];
-
-const dotDot = /\/\.\.(?:\/|$)/;
 
 export class MergedRoutes<T> {
   private readonly byHost = new HostIndex<MatchIndex<T>>(() => 0);
@@ -86,24 +79,15 @@ export class MergedRoutes<T> {
     return namespaces?.size === 0 ? null : namespaces;
   }
 
-  /** As OwnerRouter.route(). `out.owner` is the winner. */
+  /** As OwnerRouter.route(), for the reading of the path in `out.text`. `out.owner` is the winner. */
   route(rival: Rival<T> | null, head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
-    if (rival === null) out.reset(null, decodedPathOf(head.target));
-    let refusal = rival === null ? 'NoRoute' : rival.owner.route(head, realIp, out);
+    const { text } = out;
+    if (rival === null) out.reset(null, text);
+    const refusal = rival === null ? 'NoRoute' : rival.owner.route(head, realIp, out, text);
     const host = hostOf(head.authority);
     const count = host === null ? 0 : this.byHost.collect(host, this.found);
     if (host === null || count === 0) return refusal;
-    const decoded = decodedPathOf(head.target);
-    const text = normalPath(decoded);
     const keepsAll = rival !== null && (rival.owner.content.semantics !== 'longest' || refusal === 'IpDenied');
-    const bestLead = rival === null ? 1 : specificityOf((this.found[0] as MatchIndex<T>).host) - rival.specificity;
-    const competes = keepsAll ? bestLead > 0 : bestLead >= 0;
-    if (text === null) return competes ? 'BadRequest' : refusal;
-    const climbs = text !== decoded && dotDot.test(decoded);
-    if (text !== decoded && rival !== null && competes && !keepsAll) {
-      refusal = rival.owner.route({ ...head, target: escapePath(text) + rawQueryOf(head.target) }, realIp, out);
-      out.sendsText = climbs;
-    }
     const asked: Asked = { head, host, text };
     let isKept = false;
     beginEffort();
@@ -118,7 +102,6 @@ export class MergedRoutes<T> {
       const { owner, rule, path } = entry;
       if (lead === 0 && out.path !== null && losesTo(entry, out.path)) break;
       out.reset(owner, text);
-      out.sendsText = climbs;
       out.rule = rule;
       out.path = path;
       out.slot = path.slot;

@@ -13,7 +13,6 @@ import type { OwnerContent } from '#proxy/contract/units.ts';
 import { SharedValues } from '#proxy/primitives/shared-texts.ts';
 import { beginEffort } from '#proxy/primitives/regexp.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { normalPath } from '#proxy/primitives/normal-path.ts';
 import { type CompiledHost, hostOf } from './host.ts';
 import { type IpFilter, compileIpFilter } from './ip-filter.ts';
 import { RuleGroups } from './rule-groups.ts';
@@ -78,16 +77,16 @@ export class OwnerRouter<T = unknown> {
 
   /**
    * Returns null and fills `out` on a match. Otherwise returns the cause, and `out` is partly filled. Throws
-   * EffortError if the path or a value is too long for the owner's expressions.
+   * EffortError if the path or a value is too long for the owner's expressions. `text` is one reading of the path.
    */
-  route(head: RequestHead, realIp: string, out: RouteMatch<T>): ProxyErrorCode | null {
-    out.reset(this, decodedPathOf(head.target));
+  route(
+    head: RequestHead,
+    realIp: string,
+    out: RouteMatch<T>,
+    text = decodedPathOf(head.target),
+  ): ProxyErrorCode | null {
+    out.reset(this, text);
     out.clientMaxBodySize = this.clientMaxBodySize;
-    if (this.content.normalizesPaths === true) {
-      const normal = normalPath(out.text);
-      if (normal === null) return 'BadRequest';
-      out.text = normal;
-    }
     if (this.ipFilter !== null && !this.ipFilter.allows(realIp)) return 'IpDenied';
     const host = hostOf(head.authority);
     if (host === null) return 'NoRoute';

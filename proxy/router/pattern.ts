@@ -3,7 +3,7 @@
 
 import { type Regexp, compile } from '#proxy/primitives/regexp.ts';
 
-const wildcardName = 'EG_WILDCARD';
+export const wildcardName = 'EG_WILDCARD';
 
 export type Segment =
   | { readonly kind: 'static'; readonly text: string }

@@ -22,8 +22,8 @@ export class RouteMatch<T = unknown> {
   slot: PipelineSlot<T> | null = null;
   /** The decoded path that was compared. */
   text = '';
-  /** `text` replaces the request's path, whose `..` a backend might not resolve as the router did. */
-  sendsText = false;
+  /** Replaces the request's target, whose readings did not agree. */
+  target: string | null = null;
   /** Limit of the request body in bytes: the path's, else the owner's. Negative = none. */
   clientMaxBodySize = 0;
   /** RadixTree semantics: what the pattern captured, and the parts of its rewrite target. */
@@ -39,6 +39,6 @@ export class RouteMatch<T = unknown> {
     this.captures = null;
     this.rewrite = null;
     this.text = text;
-    this.sendsText = false;
+    this.target = null;
   }
 }

@@ -107,8 +107,7 @@ export class Search<T> {
     if (path.clientMaxBodySize !== 0) out.clientMaxBodySize = path.clientMaxBodySize;
     if (pattern !== null) {
       out.rewrite = pattern.rewrite;
-      const { names } = pattern.pattern;
-      if (names.length > 0) out.captures = new Captures(names, this.values);
+      if (!pattern.pattern.isStatic) out.captures = new Captures(pattern.pattern, this.values);
     }
     if (path.redirect !== null) return null;
     if (path.through?.some(({ current }) => current === null) === true) return 'RouteUnavailable';

@@ -9,6 +9,8 @@ import { sidecarEndpointsPrefix } from '#proxy/contract/sidecar.ts';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/contract/units.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { asksUpgrade } from '#proxy/http/client-exchange.ts';
+import { joinedPath } from '#proxy/primitives/path-rewrite.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import { AutoPool } from './auto-pool.ts';
 import { AwaitedCalls } from './awaited.ts';
 import { type Balancer, createBalancer } from './balancer.ts';
@@ -201,6 +203,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
         callbacks.error(this.noUpgrade());
         return noCall;
       }
+    }
+    if (target.pathPrefix !== '' && joinedPath([target.pathPrefix, rawPathOf(request.target)]) === null) {
+      callbacks.error(new ProxyError('BadRequest', "the path leads above that of the server's URL"));
+      return noCall;
     }
     if (this.concurrency?.acquire(this.content.maxConcurrent ?? 0, this.kit.thread) === false) {
       callbacks.error(new ProxyError('PoolFull', `${this.title} has reached \`maxConcurrentRequests\``));

@@ -1,7 +1,8 @@
-// The variables that every request has. Names and meanings are those of nginx.
+// The variables that every request has. Names and meanings are those of nginx, unless they begin with `easegress_`.
 
 import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
+import { escapePath, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { forParameter } from './bytes.ts';
 import { clientCertificateVariables } from './client-certificate.ts';
 import type { Variables } from './variables.ts';
@@ -17,6 +18,8 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['uri document_uri', ({ path }) => path],
   ['request_uri', ({ target }) => target],
   ['escaped_request_uri', ({ target }) => forParameter(target)],
+  ['easegress_normalized_path', ({ request }) => escapePath(normalizedPathOf(request.target))],
+  ['easegress_sent_target', ({ ctx }) => ctx.sentTarget],
   ['args query_string', args],
   ['is_args', (variables) => (args(variables) === '' ? '' : '?')],
   ['request', (variables) => `${variables.method} ${variables.target} ${protocol(variables)}`],

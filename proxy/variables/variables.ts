@@ -3,6 +3,7 @@
 
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { normalPath } from '#proxy/primitives/normal-path.ts';
+import { plainPathOf } from '#proxy/primitives/path-readings.ts';
 import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import { unescapeBytes } from './bytes.ts';
 
@@ -24,6 +25,7 @@ export class Variables {
   private own: Map<string, string> | null = null;
   private pathSource = '';
   private decoded = '';
+  private isPlain = false;
 
   constructor(ctx: RequestContext, request: PipelineRequest) {
     this.ctx = ctx;
@@ -33,15 +35,25 @@ export class Variables {
     this.authority = request.authority;
   }
 
-  /** The current path, decoded and normalised. */
+  /** The current path, decoded and normalised as in nginx. */
   get path(): string {
-    const { target } = this.request;
-    if (target !== this.pathSource) {
-      const decoded = unescapeBytes(rawPathOf(target));
-      this.pathSource = target;
-      this.decoded = normalPath(decoded) ?? normalPath(decoded.replaceAll(/\/\.\.(?=\/|$)/g, '/')) ?? '/';
-    }
+    this.readPath();
     return this.decoded;
+  }
+
+  /** The current path certainly has one reading. */
+  get hasPlainPath(): boolean {
+    this.readPath();
+    return this.isPlain;
+  }
+
+  private readPath(): void {
+    const { target } = this.request;
+    if (target === this.pathSource) return;
+    this.pathSource = target;
+    const plain = plainPathOf(target);
+    this.isPlain = plain !== null;
+    this.decoded = plain ?? nginxPathOf(target);
   }
 
   /** `name` is in lower case. */
@@ -52,6 +64,11 @@ export class Variables {
   set(name: string, value: string): void {
     (this.own ??= new Map()).set(name, value);
   }
+}
+
+function nginxPathOf(target: string): string {
+  const decoded = unescapeBytes(rawPathOf(target));
+  return normalPath(decoded) ?? normalPath(decoded.replaceAll(/\/\.\.(?=\/|$)/g, '/')) ?? '/';
 }
 
 export function variablesOf(ctx: RequestContext, request: PipelineRequest): Variables {

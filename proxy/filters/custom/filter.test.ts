@@ -49,6 +49,14 @@ describe('what a filter sees', () => {
     expect([run.result, run.end]).toEqual(['responded', 'ended']);
   });
 
+  it('includes the normalised path, and the target before any change', async () => {
+    const bench = await load(
+      handling(`ctx.request.target = '/new' + ctx.request.target;
+        return ctx.respond({ body: ctx.request.normalizedPath + ' ' + ctx.sentTarget });`),
+    );
+    expect((await ended(bench.send('/a/..;/%62?c'))).text).toBe('/new/b /a/..;/%62?c');
+  });
+
   it('can be changed before servers get it', async () => {
     const bench = await load(
       handling(`const { request } = ctx;

@@ -10,6 +10,7 @@ import {
   wholeRequest,
   wholeResponse,
 } from '#proxy/pipeline/whole-body.ts';
+import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
 import { headerToken } from '../header-schema.ts';
 import type { Context, HeaderFields, Message, Request, Response } from './public-types.ts';
 
@@ -37,6 +38,10 @@ export class OwnContext implements Context {
 
   get requestId(): string {
     return this.ctx.requestId;
+  }
+
+  get sentTarget(): string {
+    return this.ctx.sentTarget;
   }
 
   get data(): Record<string, unknown> {
@@ -119,6 +124,10 @@ class OwnRequest extends OwnMessage<PipelineRequest> implements Request {
     if (!/^\/[!-~]*$/.test(target))
       throw new TypeError('`target` must start with / and can only have visible ASCII; use encodeURI()');
     this.message.target = target;
+  }
+
+  get normalizedPath(): string {
+    return normalizedPathOf(this.message.target);
   }
 
   get host(): string {

@@ -54,8 +54,10 @@ export interface Message {
 
 export interface Request extends Message {
   method: string;
-  /** Path and query, as the client sent them: `/a%20b?c=d`. */
+  /** Path and query, as the server will get them: `/a%20b?c=d`. */
   target: string;
+  /** The path of `target`, decoded and without dot segments, doubled slashes and parameters. Decide by this one. */
+  readonly normalizedPath: string;
   /** The host, with the port if the client sent one. */
   readonly host: string;
   readonly scheme: 'http' | 'https';
@@ -73,6 +75,8 @@ export interface Context {
   readonly clientAddress: string;
   /** As in the access log. */
   readonly requestId: string;
+  /** Path and query as the client sent them, before any rewrite. */
+  readonly sentTarget: string;
   /** Values for the templates of later filters. */
   readonly data: Record<string, unknown>;
   /** Responds in place of a server. Return its result, which ends the pipeline unless `jumpIf` maps it. */

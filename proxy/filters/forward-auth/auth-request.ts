@@ -18,6 +18,7 @@ const description = {
   'X-Original-Method': '$request_method',
   'X-Original-URI': '$request_uri',
   'X-Original-URL': '$scheme://$http_host$request_uri',
+  'X-Normalized-Path': '$easegress_normalized_path',
   'X-Real-IP': '$remote_addr',
 };
 

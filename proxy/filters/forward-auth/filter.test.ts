@@ -67,6 +67,12 @@ describe('ForwardAuth', () => {
     expect(asked[0]?.headers.values).not.toContain('forged');
   });
 
+  it('tells the normalised path, and shares no verdict between spellings', () => {
+    const { send, asked } = setUp({ cache: { key: '$uri', durations: { '200': '1m' } } });
+    for (const target of ['/a%20b', '/a%20b', '/admin/../a%20b']) send({ 'X-Normalized-Path': 'forged' }, target);
+    expect(asked.map(({ headers }) => headers.getAll('x-normalized-path'))).toEqual([['/a%20b'], ['/a%20b']]);
+  });
+
   it('keeps a client within the path of the URL', () => {
     const { send, asked } = setUp({ url: 'http://auth.test/verify$request_uri' });
     expect(send({}, '/%2e%2e/health').answer?.status).toBe(400);

@@ -10,6 +10,7 @@ import {
   type HandleResult,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
+import { hasParentSegment } from '#proxy/primitives/path-rewrite.ts';
 import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
 import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
@@ -23,7 +24,6 @@ import { forwardAuthSchema, type ForwardAuthSpec, splitAuthUrl } from './schema.
 import { VerdictCache } from './verdict-cache.ts';
 
 const maxDepth = 3;
-const parentSegment = /[/\\]\.\.(?:[/\\;]|$)/;
 
 export const forwardAuth = defineFilter({
   schema: forwardAuthSchema,
@@ -63,7 +63,7 @@ class ForwardAuth implements FilterInstance {
       );
     const request = this.requestOf(variables);
     // With variables in the path, a client could otherwise reach an endpoint that always responds with 200.
-    if (parentSegment.test(unescapeBytes(rawPathOf(request.target)))) {
+    if (hasParentSegment(unescapeBytes(rawPathOf(request.target)))) {
       reject(ctx, rejection(this.scope, 400, 'the path of the authentication URL would contain `..`'));
       return 'denied';
     }

@@ -7,6 +7,8 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
+import { isAmbiguous } from '#proxy/primitives/path-readings.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Getter } from '#proxy/variables/built-in.ts';
 import { compileText } from '#proxy/variables/text.ts';
@@ -42,7 +44,10 @@ export class VerdictCache {
   keyOf(variables: Variables, { method, target, headers }: UpstreamRequest): string | null {
     const session = this.session(variables);
     if (session === '') return null;
-    return digest([this.salt, session, variables.authority, method, target, headers.getAll('authorization')]);
+    // `$uri` in the key is only one reading of such a path.
+    const path = rawPathOf(variables.request.target);
+    const spelling = isAmbiguous(path) ? path : '';
+    return digest([this.salt, session, variables.authority, spelling, method, target, headers.getAll('authorization')]);
   }
 
   get(key: string, request: UpstreamRequest): ResponseHead | null {

@@ -2,10 +2,10 @@
 // data share one table.
 
 import { type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
 import { splitPrefix } from '../custom-data.ts';
 import { fileText } from '../file-text.ts';
+import { matchPath } from '../path-match.ts';
 import { type HeaderLookupSpec, headerLookupSchema, sourceOfPrefix } from './schema.ts';
 import { readTable, type Table } from './table.ts';
 
@@ -15,16 +15,18 @@ export const headerLookup = defineFilter({
     const headerKey = spec.headerKey.toLowerCase();
     const { start } = splitPrefix(spec.etcdPrefix ?? '');
     const path = (spec.pathRegExp ?? '') === '' ? null : compile(spec.pathRegExp ?? '');
+    const groupOf = path === null ? null : (text: string) => path.firstGroup(text);
     const entries = entriesOf(spec, scope);
     return {
-      handle({ request }) {
+      handle(ctx) {
+        const { request } = ctx;
         if (request === null) return '';
-        const { headers, target } = request;
+        const { headers } = request;
         const value = headers.get(headerKey) ?? '';
         if (value === '') return '';
         let name = start + Buffer.from(value, 'latin1').toString();
         beginEffort();
-        const group = path?.firstGroup(decodedPathOf(target)) ?? null;
+        const group = groupOf === null ? null : matchPath(ctx, request, groupOf);
         if (group !== null) name += `-${group}`;
         const entry = entries.get(name);
         if (entry === undefined) return '';

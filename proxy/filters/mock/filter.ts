@@ -5,9 +5,9 @@ import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { type FilterScope, type PipelineRequest, type RequestContext, defineFilter } from '#proxy/pipeline/filter.ts';
 import { afterDelay } from '#proxy/pipeline/later.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { headerPairs } from '../header-edit.ts';
+import { matchPath } from '../path-match.ts';
 import { type StringTest, compileStringMatcher } from '../string-matcher.ts';
 import { stateType } from '../text-type.ts';
 import { type MockSpec, mockSchema } from './schema.ts';
@@ -16,11 +16,11 @@ export const mock = defineFilter({
   schema: mockSchema,
   create(spec, scope) {
     const rules = spec.rules.map((rule) => compileRule(rule, scope));
+    const ruleOf = (path: string, request: PipelineRequest | null) => rules.find((rule) => fits(rule, path, request));
     return {
       handle(ctx) {
         const { request } = ctx;
-        const path = request === null ? '' : decodedPathOf(request.target);
-        const rule = rules.find((candidate) => fits(candidate, path, request));
+        const rule = request === null ? ruleOf('', null) : matchPath(ctx, request, ruleOf);
         if (rule === undefined) return '';
         return rule.delay > 0
           ? afterDelay(ctx, scope, { ms: rule.delay, resume: () => answer(ctx, rule) })

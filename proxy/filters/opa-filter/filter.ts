@@ -33,7 +33,7 @@ export const opaFilter = defineFilter({
       }
       let allowed: unknown;
       try {
-        allowed = policy(readInput(request, ctx.realIp, body));
+        allowed = policy(readInput(request, ctx, body));
       } catch (error) {
         trouble(new Error(reasonOf(error), { cause: error }));
         return fail(ctx, 'the policy failed');

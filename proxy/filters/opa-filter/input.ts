@@ -1,11 +1,12 @@
 // What a policy knows of a request, as `input.request`.
 
-import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf, escapeAt } from '#proxy/primitives/decoded-path.ts';
+import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
 import { rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { validText } from './values.ts';
 
-type ReadInput = (request: PipelineRequest, realIP: string, body: string) => object;
+type ReadInput = (request: PipelineRequest, ctx: Pick<RequestContext, 'realIp' | 'sentTarget'>, body: string) => object;
 
 /** `included` are names of headers with commas between. The policy finds them as Go writes them: `X-User-Id`. */
 export function inputReader(included: string): ReadInput {
@@ -15,8 +16,9 @@ export function inputReader(included: string): ReadInput {
     .filter((name) => name !== '')
     .map((name) => ({ name, shown: name.replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase()) }));
 
-  return ({ method, target, scheme, headers }, realIP, body) => {
+  return ({ method, target, scheme, headers }, { realIp: realIP, sentTarget }, body) => {
     const path = decodedPathOf(target);
+    const normalized = normalizedPathOf(target);
     const query = rawQueryOf(target).slice(1);
     const shown: Record<string, string> = {};
     for (const header of names) {
@@ -26,7 +28,10 @@ export function inputReader(included: string): ReadInput {
       request: {
         method,
         path,
-        path_parts: path.replace(/^\/+|(?<!\/)\/+$/g, '').split('/'),
+        path_parts: partsOf(path),
+        normalized_path: normalized,
+        normalized_path_parts: partsOf(normalized),
+        sent_target: sentTarget,
         raw_query: textOf(query),
         query: query === '' ? {} : valuesOf(query),
         headers: shown,
@@ -36,6 +41,10 @@ export function inputReader(included: string): ReadInput {
       },
     };
   };
+}
+
+function partsOf(path: string): string[] {
+  return path.replace(/^\/+|(?<!\/)\/+$/g, '').split('/');
 }
 
 /** `bytes` has one character for each byte, as the head of a request does. */

@@ -14,8 +14,8 @@ import {
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { afterDelay } from '#proxy/pipeline/later.ts';
-import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
+import { matchPath } from '../path-match.ts';
 import { compileEntries, type Entry } from './entries.ts';
 import { type RateLimiterSpec, rateLimiterSchema } from './schema.ts';
 
@@ -42,9 +42,8 @@ class RateLimiterFilter implements FilterInstance {
   handle(ctx: RequestContext): HandleResult {
     const { request } = ctx;
     if (request === null || this.exempt?.has(ctx.realIp) === true) return '';
-    const path = decodedPathOf(request.target);
-    const entry = this.entries.find(
-      ({ methods, url }) => (methods.length === 0 || methods.includes(request.method)) && url(path),
+    const entry = matchPath(ctx, request, (path) =>
+      this.entries.find(({ methods, url }) => (methods.length === 0 || methods.includes(request.method)) && url(path)),
     );
     if (entry === undefined) return '';
     const client = entry.clientOf?.(ctx, request) ?? '';

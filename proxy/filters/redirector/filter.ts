@@ -3,8 +3,9 @@
 
 import { type PipelineRequest, defineFilter } from '#proxy/pipeline/filter.ts';
 import { decodeEscapes } from '#proxy/primitives/decoded-path.ts';
+import { aboveRoot, PathError, plainPathOf, settledPath } from '#proxy/primitives/path-readings.ts';
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
-import { rawPathOf } from '#proxy/primitives/request-path.ts';
+import { escapePath, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { redirect } from '../redirect.ts';
 import { compileLocation } from './location.ts';
 import { redirectorSchema } from './schema.ts';
@@ -21,21 +22,40 @@ export const redirector = defineFilter({
       const result = lostPath ? `/${rest}` : rest;
       return result === text ? null : toLocation(result);
     };
+    const locationOf = (request: Url): string | null => {
+      const location = replaced(textOf(request, matchPart));
+      // In Easegress `full` is path and query only, so existing objects may use expressions such as `^/old`.
+      return location === null && matchPart === 'full' ? replaced(request.target) : location;
+    };
     return {
       handle(ctx) {
         const { request } = ctx;
         if (request === null) return '';
         beginEffort();
-        let location = replaced(textOf(request, matchPart));
-        // In Easegress `full` is path and query only, so existing objects may use expressions such as `^/old`.
-        if (location === null && matchPart === 'full') location = replaced(request.target);
+        let location = locationOf(request);
+        if (location === null && !ctx.matchesAsSent && plainPathOf(request.target) === null) {
+          location = locationOfSpelling(request, locationOf);
+        }
         return location === null ? '' : redirect(ctx, statusCode, location);
       },
     };
   },
 });
 
-function textOf({ target, scheme, authority }: PipelineRequest, part: 'uri' | 'path' | 'full'): string {
+type Url = Pick<PipelineRequest, 'target' | 'scheme' | 'authority'>;
+
+/** A request must not go on if the server could read it as one that is redirected. Throws PathError. */
+function locationOfSpelling(request: PipelineRequest, locationOf: (request: Url) => string | null): string | null {
+  const query = rawQueryOf(request.target);
+  const locate = (path: string): string | null => locationOf({ ...request, target: path + query });
+  const path = settledPath(rawPathOf(request.target), (all) => all.every((one) => locate(escapePath(one)) === null));
+  if (path === null) throw new PathError(aboveRoot);
+  request.target = path + query;
+  // Escapes of letters, digits and `-._~` mean nothing else than these (RFC 3986 2.3).
+  return locate(path.replaceAll(/%[2-7][\da-f]/gi, (escape) => /[\w.~-]/.exec(decodeEscapes(escape))?.[0] ?? escape));
+}
+
+function textOf({ target, scheme, authority }: Url, part: 'uri' | 'path' | 'full'): string {
   if (part === 'path') return readablePath(rawPathOf(target));
   return part === 'full' ? `${scheme}://${authority}${target}` : target;
 }

@@ -76,6 +76,8 @@ describe('RemoteFilter', () => {
         scheme: 'http',
         host: 'a.test',
         path: '/a b',
+        normalizedPath: '/a b',
+        sentTarget: '/a%20b?c=d',
         query: 'c=d',
         fragment: '',
         proto: 'HTTP/1.1',
@@ -84,6 +86,11 @@ describe('RemoteFilter', () => {
       },
       response: { statusCode: 200, header: {}, body: '' },
     });
+  });
+
+  it('keeps the escapes of a path that the server leaves as it is', async () => {
+    const { ctx } = await run({ url: await changing((sent) => sent) }, {}, '/a/..%2Fb%3B?c');
+    expect(ctx.request?.target).toBe('/a/..%2Fb%3B?c');
   });
 
   it('changes the request as the server says', async () => {

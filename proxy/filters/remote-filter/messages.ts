@@ -6,7 +6,15 @@ import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { escapePath, escapeUrl, headerBytes, headerText, rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
+import {
+  escapePath,
+  escapeUrl,
+  headerBytes,
+  headerText,
+  rawPathOf,
+  rawQueryOf,
+} from '#proxy/primitives/request-path.ts';
 
 export interface Message {
   readonly request: PipelineRequest;
@@ -23,6 +31,8 @@ export function messageOf(ctx: RequestContext, { request, requestBody, responseB
       scheme: request.scheme,
       host: request.authority,
       path: decodedPathOf(request.target).toWellFormed(),
+      normalizedPath: normalizedPathOf(request.target).toWellFormed(),
+      sentTarget: ctx.sentTarget,
       query: rawQueryOf(request.target).slice(1),
       fragment: '',
       proto: request.version === '2' ? 'HTTP/2.0' : `HTTP/${request.version ?? '1.1'}`,
@@ -87,7 +97,9 @@ export function applyReply(ctx: RequestContext, request: PipelineRequest, reply:
   const { method, path, query, header, body: sent } = reply.request;
   const host = request.headers.getAll('host');
   request.method = method;
-  request.target = escapePath(path);
+  // Keeps the client's escapes: decoded, `..%2F` or `%3B` would mean something else.
+  const isSame = path === decodedPathOf(request.target).toWellFormed();
+  request.target = isSame ? rawPathOf(request.target) : escapePath(path);
   // A fragment has no place in a request.
   if ((query ?? '') !== '') request.target += `?${escapeUrl(query ?? '').replaceAll('#', '%23')}`;
   request.headers = listOf(header);

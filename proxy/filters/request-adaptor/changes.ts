@@ -1,13 +1,15 @@
 // The changes that a spec or the output of a template describes, ready to be applied to a request.
 
-import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { replaceRequestBody } from '#proxy/pipeline/whole-body.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
-import { normalPath } from '#proxy/primitives/normal-path.ts';
+import { PathError, settledPath } from '#proxy/primitives/path-readings.ts';
+import { joinedPath, leavesPrefix, replacedPath, withoutHost } from '#proxy/primitives/path-rewrite.ts';
 import { beginEffort, compile } from '#proxy/primitives/regexp.ts';
 import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/primitives/request-path.ts';
 import { bytesOfText } from '#proxy/template/bytes.ts';
 import { type HeaderEdit, compileHeaderEdit } from '../header-edit.ts';
+import { settlePath } from '../path-match.ts';
 import type { RequestChangesSpec } from './schema.ts';
 
 export interface RequestChanges {
@@ -19,8 +21,12 @@ export interface RequestChanges {
   readonly body: Buffer | null;
 }
 
-/** Maps the raw path to a new one. */
-type PathEdit = (target: string) => string;
+interface PathEdit {
+  /** Whether it applies to a decoded path; absent if it applies to all. */
+  readonly matches?: (path: string) => boolean;
+  /** Maps the raw path to a new one. Null if that would leave its prefix. */
+  readonly apply: (path: string) => string | null;
+}
 
 export function compileChanges({
   method = '',
@@ -50,12 +56,27 @@ export function mergeChanges(general: RequestChanges, special: RequestChanges): 
   };
 }
 
-export function applyChanges(request: PipelineRequest, { method, host, path, header, body }: RequestChanges): void {
+/** Throws PathError. */
+export function applyChanges(ctx: RequestContext, request: PipelineRequest, changes: RequestChanges): void {
+  const { method, host, path, header, body } = changes;
   if (method !== '') request.method = method;
-  if (path !== null) request.target = path(rawPathOf(request.target)) + rawQueryOf(request.target);
+  if (path !== null) editPath(ctx, request, path);
   header?.(request.headers);
   if (body !== null) replaceRequestBody(request, body);
   if (host !== '') request.authority = host;
+}
+
+function editPath(ctx: RequestContext, request: PipelineRequest, { matches, apply }: PathEdit): void {
+  if (matches !== undefined) settlePath(ctx, request, matches);
+  const path = rawPathOf(request.target);
+  let edited = apply(path);
+  if (edited === null) {
+    // `/old/../old/a` only leaves the new prefix as it is spelt.
+    const normal = settledPath(path, () => false);
+    edited = normal === null || matches?.(decodedPathOf(normal)) === false ? null : apply(normal);
+  }
+  if (edited === null) throw new PathError(leavesPrefix);
+  request.target = withoutHost(edited, path) + rawQueryOf(request.target);
 }
 
 function hostOf(headers: Readonly<Record<string, string>>): string {
@@ -68,44 +89,34 @@ function compilePathEdit(spec: NonNullable<RequestChangesSpec['path']>): PathEdi
   const { replace = '', addPrefix = '', trimPrefix = '', replacePrefix, regexpReplace } = spec;
   if (replace !== '') {
     const whole = escapePath(replace);
-    return () => whole;
+    return { apply: () => whole };
   }
   if (addPrefix !== '') {
     const prefix = escapePath(addPrefix);
-    return (path) => prefix + path;
+    return { apply: (path) => joinedPath([prefix, path]) };
   }
-  if (trimPrefix !== '') {
-    const bytes = Buffer.byteLength(trimPrefix);
-    return (path) => (decodedPathOf(path).startsWith(trimPrefix) ? rooted(rawRest(path, bytes)) : path);
+  if (trimPrefix !== '') return prefixEdit(trimPrefix, '', (text) => text.startsWith(trimPrefix));
+  if (replacePrefix !== undefined) {
+    const bare = replacePrefix.prefix.replace(/\/$/, '');
+    const parent = `${bare}/`;
+    const start = escapePath(replacePrefix.replace).replace(/\/$/, '');
+    return prefixEdit(bare, start, (text) => text === bare || text.startsWith(parent));
   }
-  if (replacePrefix !== undefined) return prefixEdit(replacePrefix.prefix, replacePrefix.replace);
   if (regexpReplace === undefined) return null;
   const regexp = compile(regexpReplace.regexp);
-  return (path) => {
-    const text = decodedPathOf(path);
-    beginEffort();
-    const replaced = regexp.replaceAll(text, regexpReplace.replace);
-    return replaced === text ? path : escapePath(replaced);
+  return {
+    matches: (text) => regexp.test(text),
+    apply(path) {
+      beginEffort();
+      return replacedPath(path, regexp, regexpReplace.replace);
+    },
   };
 }
 
-const dotDot = /\/\.\.(?:\/|$)/;
-
-function prefixEdit(prefix: string, replacement: string): PathEdit {
-  const bare = prefix.replace(/\/$/, '');
-  const parent = `${bare}/`;
-  const bytes = Buffer.byteLength(bare);
-  const start = escapePath(replacement).replace(/\/$/, '');
-  const matches = (text: string): boolean => text === bare || text.startsWith(parent);
-  return (path) => {
-    const text = decodedPathOf(path);
-    if (matches(text) && !dotDot.test(text)) return rooted(start + rawRest(path, bytes));
-    // A router may have matched the normalized path, and `..` must not lead out of the new prefix.
-    const normal = normalPath(text);
-    return normal !== null && matches(normal) ? rooted(start + rawRest(escapePath(normal), bytes)) : path;
+function prefixEdit(prefix: string, start: string, matches: (text: string) => boolean): PathEdit {
+  const bytes = Buffer.byteLength(prefix);
+  return {
+    matches,
+    apply: (path) => (matches(decodedPathOf(path)) ? joinedPath([start, rawRest(path, bytes)]) : path),
   };
-}
-
-function rooted(path: string): string {
-  return path.startsWith('/') ? path : `/${path}`;
 }

@@ -19,6 +19,7 @@ import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { LimitedBody } from '#proxy/pipeline/limited-body.ts';
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 import { compressRequest, decompressRequest } from '../gzip.ts';
+import { checkPrintedPath } from '../path-match.ts';
 import type { Signer } from '../signer.ts';
 import { changesOf } from '../template-changes.ts';
 import { FilterTemplate } from '../template-run.ts';
@@ -35,6 +36,8 @@ class RequestAdaptor implements FilterInstance {
   private readonly scope: FilterScope;
   private readonly changes: RequestChanges;
   private readonly template: FilterTemplate | null;
+  /** The text of `template`. */
+  private readonly source: string;
   private readonly compresses: boolean;
   private readonly decompresses: boolean;
   private readonly signer: Signer | null;
@@ -44,6 +47,7 @@ class RequestAdaptor implements FilterInstance {
     this.scope = scope;
     this.changes = compileChanges(spec);
     this.template = template === '' ? null : new FilterTemplate(template, { ...spec, keepsResponse: false }, scope);
+    this.source = template;
     this.compresses = spec.compress === 'gzip';
     this.decompresses = spec.decompress === 'gzip';
     this.signer = sign === undefined ? null : signerOf(sign, scope);
@@ -54,13 +58,17 @@ class RequestAdaptor implements FilterInstance {
     if (request === null) return '';
     if (this.template === null) return this.change(ctx, request, this.changes);
     return this.template.run(ctx, (output) => {
-      const special = compileChanges(changesOf(requestChangesSchema, output));
-      return this.change(ctx, request, mergeChanges(this.changes, special));
+      const printed = changesOf(requestChangesSchema, output);
+      const { replace, addPrefix, replacePrefix, regexpReplace } = printed.path ?? {};
+      for (const path of [replace, addPrefix, replacePrefix?.replace, regexpReplace?.replace]) {
+        if (path !== undefined) checkPrintedPath(ctx, this.source, path);
+      }
+      return this.change(ctx, request, mergeChanges(this.changes, compileChanges(printed)));
     });
   }
 
   private change(ctx: RequestContext, request: PipelineRequest, changes: RequestChanges): ResultOrToken {
-    applyChanges(request, changes);
+    applyChanges(ctx, request, changes);
     if (this.compresses) compressRequest(request);
     if (this.decompresses && decompressRequest(request)) return this.decompressed(ctx, request);
     return this.sign(ctx, request);

@@ -9,9 +9,11 @@ import {
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { wholeRequest } from '#proxy/pipeline/whole-body.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import { Fault } from '#proxy/template/errors.ts';
 import type { Output } from '#proxy/template/template.ts';
 import { bodyField, fieldsOf, headersField, textField } from '../built-message.ts';
+import { checkPrintedPath } from '../path-match.ts';
 import { FilterTemplate, failBuild } from '../template-run.ts';
 import { formField } from './form.ts';
 import { requestBuilderSchema } from './schema.ts';
@@ -26,7 +28,9 @@ export const requestBuilder = defineFilter({
     return {
       handle(ctx) {
         return template.run(ctx, (output) => {
-          ctx.setRequest(build(output, scope));
+          const request = build(output, scope);
+          checkPrintedPath(ctx, spec.template ?? '', rawPathOf(request.target));
+          ctx.setRequest(request);
           return '';
         });
       },

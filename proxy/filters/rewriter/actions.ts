@@ -4,8 +4,9 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { declaredOver, LimitedBody, needsCounting } from '#proxy/pipeline/limited-body.ts';
+import { hasParentSegment, joinedPath, leavesPrefix } from '#proxy/primitives/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
-import { forHeader, forJson, forMarkup, forPath, toBytes } from '#proxy/variables/bytes.ts';
+import { forHeader, forJson, forMarkup, forPath, forUrl, toBytes } from '#proxy/variables/bytes.ts';
 import { compileText, compileUrl } from '#proxy/variables/text.ts';
 import type { Variables } from '#proxy/variables/variables.ts';
 import { replacement, requestEdit, responseEdit, type ResponseEdit } from './headers.ts';
@@ -56,19 +57,17 @@ function assignment(name: string, text: string): Effect {
 function newPath(text: string): Effect {
   const value = compileText(text);
   // A group such as that of `^/api(.*)` can cut `..` out of a name, and the backend would leave the folder that `text` names.
-  const mayAscend = ascends(text);
+  const mayAscend = hasParentSegment(text);
   const refuse = response({ status: 400, reason: 'the rewritten path has the segment `..`' });
   return (run) => {
     const { request } = run.variables;
-    const path = forPath(value(run.variables));
-    if (!mayAscend && ascends(path)) return refuse(run);
+    let path = forPath(value(run.variables));
+    // A decoded `%3B` would begin a parameter, which Tomcat drops.
+    if (path.includes(';') && /%3b/i.test(rawPathOf(request.target))) path = path.replaceAll(';', '%3B');
+    if (!mayAscend && hasParentSegment(path)) return refuse(run);
     request.target = (path.startsWith('/') ? path : `/${path}`) + rawQueryOf(request.target);
     return undefined;
   };
-}
-
-function ascends(path: string): boolean {
-  return path.includes('..') && `/${path}/`.includes('/../');
 }
 
 function newQuery(text: string): Effect {
@@ -82,9 +81,15 @@ function newQuery(text: string): Effect {
 
 function newTarget(text: string): Effect {
   const value = compileUrl(text);
-  return ({ variables }) => {
-    const target = value(variables).replaceAll('#', '%23');
-    variables.request.target = target.startsWith('/') ? target : `/${target}`;
+  const written = forUrl(toBytes(text.replace(/[$?#].*/s, ''))).length;
+  const refuse = response({ status: 400, reason: leavesPrefix });
+  return (run) => {
+    const target = value(run.variables).replaceAll('#', '%23');
+    const raw = rawPathOf(target);
+    const path = written === 0 ? raw : joinedPath([raw.slice(0, written), raw.slice(written)]);
+    if (path === null) return refuse(run);
+    run.variables.request.target = (path.startsWith('/') ? path : `/${path}`) + rawQueryOf(target);
+    return undefined;
   };
 }
 

@@ -1,9 +1,10 @@
 // Compiles the conditions of a step.
 
 import { CidrSet } from '#proxy/primitives/ip.ts';
-import { compile } from '#proxy/primitives/regexp.ts';
+import { compile, type Regexp } from '#proxy/primitives/regexp.ts';
 import { toBytes } from '#proxy/variables/bytes.ts';
-import { compileText } from '#proxy/variables/text.ts';
+import { compileText, constantOf } from '#proxy/variables/text.ts';
+import { settlePath } from '../path-match.ts';
 import type { Run } from './run.ts';
 import type { Condition } from './schema.ts';
 
@@ -16,11 +17,16 @@ export function compileCondition(condition: Condition): Test {
 
 function compileTest({ value: text = '', equals, matches, within, chance }: Condition): Test {
   if (chance !== undefined) return (run) => run.random.random() < chance;
-  if (matches !== undefined) return compileMatch(text, matches);
+  if (matches !== undefined) {
+    const regexp = compile(toBytes(matches));
+    return settling(text, (path) => regexp.test(path), compileMatch(text, regexp));
+  }
   const value = compileText(text);
   if (equals !== undefined) {
     const other = compileText(equals);
-    return ({ variables }) => value(variables) === other(variables);
+    const constant = constantOf(equals);
+    const test: Test = ({ variables }) => value(variables) === other(variables);
+    return constant === null ? test : settling(text, (path) => path === constant, test);
   }
   if (within !== undefined) {
     const networks = new CidrSet(within);
@@ -32,9 +38,21 @@ function compileTest({ value: text = '', equals, matches, within, chance }: Cond
   };
 }
 
-function compileMatch(text: string, pattern: string): Test {
+/** A condition on the path must hold for all of its readings or for none. `holds` gets each as bytes. */
+function settling(text: string, holds: (path: string) => boolean, test: Test): Test {
+  if (!pathVariable.test(text)) return test;
+  const decide = (path: string): boolean => holds(toBytes(path));
+  return (run) => {
+    const { variables } = run;
+    if (!variables.hasPlainPath) settlePath(variables.ctx, variables.request, decide);
+    return test(run);
+  };
+}
+
+const pathVariable = /^\$\{?(?:document_)?uri\}?$/i;
+
+function compileMatch(text: string, regexp: Regexp): Test {
   const value = compileText(text);
-  const regexp = compile(toBytes(pattern));
   if (regexp.groupCount === 0) return ({ variables }) => regexp.test(value(variables));
   const named = Object.entries(regexp.groupNames).map(([name, index]) => ({ name: name.toLowerCase(), index }));
   const isPath = text === '$uri' || text === '$document_uri';

@@ -17,6 +17,7 @@ describe('Rewriter', () => {
   it.each([
     ['$uri', '/a/c d'],
     ['$request_uri', '/a//b/../c%20d?X=1%202&y'],
+    ['$easegress_normalized_path $easegress_sent_target', '/a/c%20d /a//b/../c%20d?X=1%202&y'],
     ['$arg_x$is_args', '1%202?'],
     ['$HOST ${http_host}!', 'shop.test Shop.test:8080!'],
     ['$http_x_user $cookie_id', '$uri 7'],
@@ -55,6 +56,8 @@ describe('Rewriter', () => {
     ['/public/$1', '/a../admin', 'responded'],
     ['/public/$1', '/a%2e%2e%2fadmin', 'responded'],
     ['$1', '/a..', 'responded'],
+    ['/public/$1', '/a..;/admin', 'responded'],
+    ['/public/$1', '/a..%5Cadmin', 'responded'],
     ['/public/$1', '/a/..b/c..', ''],
     ['/public/../$1', '/a/b', ''],
   ])('keeps groups from leading out of %s: %s', (path, target, expected) => {

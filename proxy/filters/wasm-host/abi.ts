@@ -24,6 +24,8 @@ export const hostSignatures = {
   host_req_set_host: sets,
   host_req_get_path: gets,
   host_req_get_escaped_path: gets,
+  host_req_get_normalized_path: gets,
+  host_req_get_sent_target: gets,
   host_req_set_path: sets,
   host_req_get_query: gets,
   host_req_set_query: sets,

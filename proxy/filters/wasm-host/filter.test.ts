@@ -65,6 +65,8 @@ describe('what a module reads', () => {
     [call('host_req_get_host'), 'a.test'],
     [call('host_req_get_path'), '/ü/a/b'],
     [call('host_req_get_escaped_path'), '/%C3%BC/a%2Fb'],
+    [call('host_req_get_normalized_path'), '/ü/a/b'],
+    [call('host_req_get_sent_target'), '/%C3%BC/a%2Fb?q=%20'],
     [call('host_req_get_query'), 'q=%20'],
     [call('host_req_get_fragment'), ''],
     [call('host_req_get_header', 'X-b'), 'café'],

@@ -2,6 +2,7 @@
 
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { replaceRequestBody, replaceResponseBody } from '#proxy/pipeline/whole-body.ts';
+import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
 import { headerText, rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 import { floatOf, floatText, integerOf, integerText } from '#proxy/shared-data/numbers.ts';
 import { changes, type DataTable } from '#proxy/shared-data/table.ts';
@@ -70,6 +71,8 @@ function requestFunctions(host: Host) {
     host_req_set_host: (name: number) => void (request().authority = http.checkedHost(take(name))),
     host_req_get_path: () => give(http.pathOf(request())),
     host_req_get_escaped_path: () => give(rawPathOf(request().target)),
+    host_req_get_normalized_path: () => give(Buffer.from(normalizedPathOf(request().target)).toString('latin1')),
+    host_req_get_sent_target: () => give(host.run.ctx.sentTarget),
     host_req_set_path: (path: number) => http.setPath(request(), take(path)),
     host_req_get_query: () => give(rawQueryOf(request().target).slice(1)),
     host_req_set_query: (query: number) => http.setQuery(request(), take(query)),

@@ -26,6 +26,7 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
   [1, /^replies .* # response refresh:/, 'proxy-redirect-from only changes Location'],
   [1, /^exact \/a\/b # status: 301 => 200$/, 'an Exact path with a trailing slash does not claim the path without it'],
   [2, /^ahead .* # status: 200 => 503$/, 'look-ahead cannot be matched in linear time'],
+  [2, /^admin\S* \/admin;x # status: 200 => 403$/, 'Tomcat reads a path without its parameters'],
   [1, /^bare \/a # status: 500 => 200$/, 'a rewrite to an empty path gives /'],
   [1, /# target: \/x => \/x\?$/, 'a rewrite keeps an empty query'],
   [3, /: (\S+%0D) => \1%0Ay$/, 'a dot in an expression also matches a line feed, so the path is not cut off'],

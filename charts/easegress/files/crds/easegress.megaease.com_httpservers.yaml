@@ -1560,6 +1560,12 @@ spec:
                     - RadixTree
                     - ''
                   description: '`Ordered` uses the first path that matches, `RadixTree` the most specific one.'
+                pathMatching:
+                  type: string
+                  enum:
+                    - Normalized
+                    - AsSent
+                  description: '`Normalized`, the default, normalises a path such as `//admin` if its spelling changes the route or the decision of a filter. With `AsSent`, such a path can avoid the protection of `/admin`.'
                 accessLogFormat:
                   type: string
                   maxLength: 4096

@@ -11,6 +11,8 @@ export namespace request {
   /** With escapes decoded. */
   export function path(): string { return take(host_req_get_path()); }
   export function escapedPath(): string { return take(host_req_get_escaped_path()); }
+  export function normalizedPath(): string { return take(host_req_get_normalized_path()); }
+  export function sentTarget(): string { return take(host_req_get_sent_target()); }
   export function setPath(path: string): void { host_req_set_path(first.text(path)); }
   /** Without the question mark. */
   export function query(): string { return take(host_req_get_query()); }
@@ -161,6 +163,8 @@ function takeData(address: usize): ArrayBuffer {
 @external('easegress', 'host_req_set_host') declare function host_req_set_host(value: usize): void;
 @external('easegress', 'host_req_get_path') declare function host_req_get_path(): usize;
 @external('easegress', 'host_req_get_escaped_path') declare function host_req_get_escaped_path(): usize;
+@external('easegress', 'host_req_get_normalized_path') declare function host_req_get_normalized_path(): usize;
+@external('easegress', 'host_req_get_sent_target') declare function host_req_get_sent_target(): usize;
 @external('easegress', 'host_req_set_path') declare function host_req_set_path(value: usize): void;
 @external('easegress', 'host_req_get_query') declare function host_req_get_query(): usize;
 @external('easegress', 'host_req_set_query') declare function host_req_set_query(value: usize): void;

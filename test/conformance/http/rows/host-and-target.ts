@@ -251,22 +251,24 @@ export const hostAndTarget: readonly Row[] = [
     row: 82,
     id: 'target-dotdot',
     source: '3986 5.2.4',
-    note: 'dot segments are resolved neither for routing nor upstream; `/admin` has a route of its own',
+    note: 'dot segments are resolved where they change the route; `/admin` has a route of its own',
     cases: (draw) => {
       const word = draw.word();
-      // Targets that the router reads as /admin match that route; all others are forwarded byte for byte.
-      const spellings = [`/${word}/../admin`, `/${word}/%2e%2e/admin`, `/${word}/..;/admin`, '//admin', '/./admin'];
+      // Targets that servers read as /admin match that route; all others are forwarded byte for byte.
+      const admin = [`/${word}/../admin`, `/${word}/%2e%2e/admin`, `/${word}/..;/admin`, '//admin', '/./admin'];
+      const spellings = [`/${word}/../other`, `/${word}/..;/other`, '//other'];
       return [
         ...spellings.map((text): Case => ({
           name: text,
           client: get(text),
           expect: [served, originLine('GET', text)],
         })),
-        ...['/admin', '/%61dmin', '/admin/../x'].map((text): Case => ({
+        ...['/admin', '/%61dmin', ...admin].map((text): Case => ({
           name: text,
           client: get(text),
           expect: [answered(200), untouched],
         })),
+        { name: 'leaving', client: get('/admin/../x'), expect: [served, originLine('GET', '/x')] },
         { name: 'backslash', client: get('\\\\admin'), ends: true, expect: [rejected(400)] },
       ];
     },
