@@ -27,6 +27,7 @@ const usage = `easegress: a service gateway
   easegress explain HOST/PATH       show which rule would serve a request, and why
   easegress console                 print a link to the web console
   easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
+  easegress hosts                   list which namespace holds each host; also assign and release
   easegress get [KIND [NAME]]       list the objects of a gateway with --api-addr; also describe
   easegress apply -f PATH           create or update its objects; also delete
   easegress migrate nginx           show which Ingresses of ingress-nginx can move here
@@ -54,6 +55,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   explain: explainRequest,
   console: runConsoleCommand,
   purge: async (argv) => (await import('./commands/purge.ts')).purgeCommand(argv, terminal),
+  hosts: async (argv) => (await import('./commands/hosts.ts')).hostsCommand(argv, terminal),
   get: async (argv) => (await import('./commands/objects/read.ts')).getCommand(argv, terminal),
   describe: async (argv) => (await import('./commands/objects/read.ts')).describeCommand(argv, terminal),
   apply: async (argv) => (await import('./commands/objects/write.ts')).applyCommand(argv, terminal),

@@ -42,6 +42,7 @@ import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
 import { openWriting } from './status/writing/open-writing.ts';
 import { registerWriterMetrics } from './status/writing/writer-metrics.ts';
+import { openHostRecord } from './tenancy/open-host-record.ts';
 
 export interface Operator extends AsyncDisposable {
   readonly control: Control;
@@ -83,7 +84,9 @@ export async function startOperator(settings: OperatorSettings, options: Operato
 
   const identity = await openIdentity(settings, kit);
   const compiling = compilerOptionsOf(settings);
-  const source = await openSource(settings, compiling, kit);
+  const hosts = await openHostRecord(settings, kit);
+  const objects = await openSource(settings, compiling, kit);
+  const recorded = hosts?.join(objects) ?? { source: objects };
   let fleet: Fleet | null = null;
   const writing = openStatusWriting(settings, () => replica.elected === null || fleet?.peers?.complete === true, kit);
   const start = options.control ?? startControl;
@@ -91,8 +94,9 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const runner = { env: process.env, argv: [] };
   const registries = { policy: registryPolicyOf(settings, process.env) };
   const control = run.use(
-    await start({ source, compiling, functions, registries, log, print, runner, ...abortable, ...writing }),
+    await start({ ...recorded, compiling, functions, registries, log, print, runner, ...abortable, ...writing }),
   );
+  await hosts?.start();
 
   const parts: FleetKit = { ...kit, replica, identity, control };
   fleet = joinFleet(settings, parts);

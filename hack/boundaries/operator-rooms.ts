@@ -17,6 +17,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   'operator/resources/function/cron-schedule.ts': { rooms: [], packages: ['croner'] },
   'operator/resources/function/code.ts': { rooms: ['proxy/primitives'], packages: ['@babel/parser', 'lru-cache'] },
   'operator/kubernetes': { rooms: ['operator/resources', 'proxy/process', ...contract] },
+  'operator/kubernetes/access.ts': { rooms: ['operator/resources', 'operator/tenancy/shard.ts'] },
   'operator/kubernetes/kubeconfig.ts': {
     rooms: ['operator/kubernetes', 'operator/sources/text.ts', 'operator/sources/yaml.ts', 'proxy/primitives'],
   },
@@ -93,6 +94,18 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/status/writing/write-queue.ts',
       'proxy/primitives',
       'proxy/process',
+    ],
+    packages: ['zod'],
+  },
+  // Stores which namespace holds a host under `tenancy: strict`.
+  'operator/tenancy': {
+    rooms: [
+      'operator/compile/result.ts',
+      'operator/compile/tenancy',
+      'operator/kubernetes',
+      'operator/sources/object-event.ts',
+      'proxy/process',
+      ...contract,
     ],
     packages: ['zod'],
   },
@@ -219,6 +232,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/console',
       'operator/nginx',
       'operator/purge/messages.ts',
+      'operator/tenancy',
       'operator/top',
       'operator/compile',
       'operator/settings',

@@ -51,6 +51,7 @@ import { structuralSchema, type Structural } from './structural.ts';
 import { sidecarRows } from './sidecar-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
 import { gatewayRows } from './gateway-limits.ts';
+import { tenancyRows } from './tenancy-limits.ts';
 import { registryRows } from './registry-limits.ts';
 import { tracingRows } from './tracing-limits.ts';
 
@@ -467,6 +468,7 @@ function objects(): Row[] {
       '`HostConflict`: the oldest ones are served',
     ],
     ...gatewayRows,
+    ...tenancyRows,
   ];
 }
 

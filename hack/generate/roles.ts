@@ -12,6 +12,7 @@ import {
   meshRules,
   mqttRules,
   registryRules,
+  tenancyRules,
 } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 
@@ -29,6 +30,7 @@ const conditions = {
   mesh: '(.Values.mesh).enabled',
   registries: '(.Values.registries).enabled',
   mqtt: '(.Values.mqtt).enabled',
+  tenancy: 'eq (toString .Values.tenancy) "strict"',
   nodes: 'eq (include "easegress.publishFrom" .) "nodes"',
 } as const;
 
@@ -65,7 +67,15 @@ function admittedTemplate(): string {
 }
 
 function scopeTemplate(scope: AccessScope): string {
-  const rules = [...accessRules, ...knativeRules, ...gatewayApiRules, ...meshRules, ...registryRules, ...mqttRules]
+  const rules = [
+    ...accessRules,
+    ...knativeRules,
+    ...gatewayApiRules,
+    ...meshRules,
+    ...registryRules,
+    ...mqttRules,
+    ...tenancyRules,
+  ]
     .filter((rule) => rule.scope === scope)
     .map(ruleText);
   return `\n{{- define "easegress.access.${scope}" -}}\n${rules.join('')}{{- end -}}\n`;

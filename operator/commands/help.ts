@@ -7,6 +7,7 @@ import { compareFields } from './compare/compare.ts';
 import { consoleSettings } from './console.ts';
 import { convertFields } from './convert/convert.ts';
 import { explainFields } from './explain/explain.ts';
+import { hostsSettings } from './hosts.ts';
 import { migrateFields } from './migrate/migrate.ts';
 import { objectSettings } from './objects/client.ts';
 import { purgeSettings } from './purge.ts';
@@ -86,6 +87,16 @@ the cluster that kubectl uses, where you need permission to get and patch the ob
 connected proxy has not confirmed, 2 for incorrect usage.
 
 ${describeFlags(purgeSettings, { first: purgeSelectors })}`,
+  hosts: `easegress hosts [flags]
+easegress hosts assign HOST NAMESPACE [flags]
+easegress hosts release HOST [flags]
+
+Lists the recorded holders of hosts under \`tenancy: strict\`, gives a host to a namespace at once, or frees it for the oldest
+object that claims it. HOST is a name, a wildcard such as '*.example.com', or '*' for rules without a host. Without --debug it
+uses the cluster that kubectl uses, where you need permission to get and update ConfigMaps in the namespace of the operator.
+Exit code 1 if the record cannot be read or changed, 2 for incorrect usage.
+
+${describeFlags(hostsSettings)}`,
   migrate: page(
     'migrate nginx [-f PATH …]',
     'Shows which Ingresses of ingress-nginx work here as they are, which differ, and which would answer 503. It changes nothing.\nExit code 1 unless all of them can move, or if a global option that protects cannot be carried over.\n',

@@ -5,12 +5,14 @@ import type { CompilerOptions } from '#operator/compile/compile.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ClusterError } from '#operator/kubernetes/cluster.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
+import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
 import { compilePolicies } from '#operator/sources/rego/compiled-policies.ts';
 import { createStore, type ObjectChange, type Store } from '#operator/store/store.ts';
+import { readShards } from '#operator/tenancy/config-maps.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import type { CommandArguments } from './arguments.ts';
@@ -63,7 +65,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   };
 }
 
-/** The cluster says how old an object is, which decides who has a host. */
+/** The cluster says how old an object is, which decides who gets a host that has no holder. */
 function asApplied(event: ObjectEvent, store: Pick<Store, 'get'>, now: number): ObjectEvent {
   if (event.type !== 'upsert') return event;
   const known = store.get(keyOf(event.object));
@@ -91,7 +93,12 @@ async function readClusterOrSay(asked: CommandArguments, terminal: Terminal): Pr
   if (unread.length > 0)
     tell(`the operator only reads ${watched.join(', ')}, so it serves nothing in ${unread.join(', ')}`);
   reading.notes.forEach(tell);
-  return { ...reading, ...adopted };
+  if (place === undefined || adopted.compiler.tenancy !== 'strict') return { ...reading, ...adopted };
+  const hostRecord = await readShards(client, place).catch((error: unknown) => {
+    tell(`the record of host holders cannot be read, so the oldest claim counts: ${troubleOf(error).message}`);
+    return [];
+  });
+  return { ...reading, ...adopted, compiler: { ...adopted.compiler, hostRecord } };
 }
 
 /** Empty = all. */

@@ -45,8 +45,11 @@ import { discovered } from './registries/pools.ts';
 import { registriesHome, registryCell } from './registries/registry.ts';
 import type { CompiledUnit, CompileDelta, RegistryAccess } from './result.ts';
 import { serverCell } from './routes.ts';
+import { areaClaims } from './tenancy/areas.ts';
+import { changedHostClaims, holderCell } from './tenancy/holders.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
 import { type Tenancy, tenancyInput } from './tenancy/options.ts';
+import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 
 /** A change since the last update, as in the store's ObjectChange. */
 export type CompileChange =
@@ -81,6 +84,8 @@ export type CompilerOptions = PortMode & {
   readonly gateways?: GatewayOptions;
   /** Absent = `trusted`. */
   readonly tenancy?: Tenancy;
+  /** For commands: the shards of a cluster's record of hosts. New hosts count as if the leader had recorded them. */
+  readonly hostRecord?: readonly (RecordShard | null)[];
   /** In a cluster: the namespace whose ConfigMaps may contain modules of filters. Absent = none. */
   readonly customFiltersFrom?: string;
   /** The operator's namespace, whose registries are trusted with `tenancy: strict`. Absent = none. */
@@ -104,6 +109,9 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   if (options.gateways !== undefined) graph.set(gatewayOptions, '', options.gateways);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
   if (options.registriesHome !== undefined) graph.set(registriesHome, '', options.registriesHome);
+  const setShard = recordInputs(graph);
+  if (options.hostRecord !== undefined) graph.set(awaitsRecord, '', false);
+  options.hostRecord?.forEach((shard, index) => setShard(index, shard));
   for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
     graph.set(fleetInput, '', options.fleet);
@@ -123,6 +131,11 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
       graph.set(discovered, key, addresses);
       return;
     }
+    if (key.startsWith(`${hostRecordKind}/`)) {
+      // Type-safe because only operator/tenancy makes this kind.
+      setShard(Number(key.split('/')[2]), change.type === 'delete' ? null : (change.object.spec as RecordShard));
+      return;
+    }
     const before = known.get(key);
     const content = change.type === 'delete' ? undefined : contentOf(change.object, before);
     if (before?.content === content) return;
@@ -139,6 +152,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
       // Type-safe because claims.ts pairs each kind of claim with its type of value.
       graph.set(claim.kind, claim.key, group.size === 0 ? null : (group as Group<never>));
       if (claim.output !== null) graph.want(claim.output, claim.key, group.size > 0);
+      if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, group.size > 0);
     }
     graph.set(objects, key, after === null ? null : after.parsed);
     const kind = outputKinds[key.slice(0, key.indexOf('/'))];
@@ -158,7 +172,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
     },
     lostHosts(object) {
       const { parsed } = read(object, contentOf(object, undefined), options);
-      return graph.ask((reader) => lostHostsOf(reader, parsed));
+      return graph.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
     },
     units: () => outputs.units,
     diagnostics: () => outputs.diagnostics,
@@ -303,6 +317,7 @@ function createOutputs() {
         if (now.length === 0) diagnostics.delete(key);
         else diagnostics.set(key, now);
       }
+      const hostClaims = changedHostClaims(changes);
       const byName = [...upserts.values()].toSorted((a, b) => (a.unit.name < b.unit.name ? -1 : 1));
       return {
         upserts: byName,
@@ -310,6 +325,7 @@ function createOutputs() {
         diagnostics: found,
         ...(facts.size > 0 && { facts }),
         ...(registries.size > 0 && { registries }),
+        ...(hostClaims.size > 0 && { hostClaims }),
       };
     },
   };

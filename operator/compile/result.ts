@@ -4,7 +4,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { maxLargeUnitBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
-import { unitKinds, type AnyUnit } from '#proxy/contract/units.ts';
+import { unitKinds, type AnyUnit, type Origin } from '#proxy/contract/units.ts';
 import type { ServiceRegistrySpec } from '#operator/resources/registry/service-registry.ts';
 import type { GatewayApiFacts } from './gateway-facts.ts';
 
@@ -28,6 +28,15 @@ export interface CompileDelta {
   readonly facts?: ReadonlyMap<string, GatewayApiFacts | null>;
   /** Registries that changed, by object key; null = it cannot be used any more. Absent if none changed. */
   readonly registries?: ReadonlyMap<string, RegistryAccess | null>;
+  /** With `tenancy: strict`, the claims that changed, by area; null = it has no valid one. Absent if none changed. */
+  readonly hostClaims?: ReadonlyMap<string, HostClaim | null>;
+}
+
+/** The claim that holds a host, or will once it is recorded. */
+export interface HostClaim {
+  readonly object: Origin;
+  /** Sorts by age. */
+  readonly seniority: string;
 }
 
 /** What the operator needs to connect to a service registry. */

@@ -1,6 +1,7 @@
 // All permissions of the operator on the API server, each with its reason. The roles of the chart are generated from this
 // table, and a test removes each permission in turn to see what breaks. Proxies have no permissions.
 
+import { shardNames } from '#operator/tenancy/shard.ts';
 import { configMapKind } from '#operator/resources/config-map.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -31,6 +32,7 @@ export interface AccessRule {
     | 'injection'
     | 'mesh'
     | 'mqtt'
+    | 'tenancy'
     | 'nodes'
     | 'configMaps'
     | 'knative'
@@ -259,6 +261,19 @@ export const mqttRules: readonly AccessRule[] = [
     verbs: ['patch'],
     feature: 'mqtt',
     why: 'MQTTProxies get no conditions',
+  },
+];
+
+/** Only granted with `tenancy: strict`. */
+export const tenancyRules: readonly AccessRule[] = [
+  {
+    scope: 'own',
+    group: '',
+    resources: ['configmaps'],
+    verbs: ['list', 'watch', 'update'],
+    names: shardNames,
+    feature: 'tenancy',
+    why: 'the holders of hosts are not recorded, and an older object can take a host from another namespace',
   },
 ];
 

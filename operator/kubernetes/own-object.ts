@@ -32,6 +32,8 @@ const plurals = { Secret: 'secrets', ConfigMap: 'configmaps' } as const;
 export class OwnObject implements Disposable {
   /** As it is on the API server, null = there is none. Undefined until that is known. */
   current: ApiObject | null | undefined = undefined;
+  /** The API server does not allow reading it. */
+  forbidden = false;
   readonly path: string;
   private readonly options: OwnObjectOptions;
   private readonly watch: ListWatch<ApiObject>;
@@ -67,6 +69,9 @@ export class OwnObject implements Disposable {
           const need = `grant get, list, watch, create and update on ${plurals[kind]} in namespace ${namespace}`;
           log.error({ reason: trouble.message }, `${what} cannot be read; ${need}`);
         }
+        if (this.forbidden === (trouble?.kind === 'forbidden')) return;
+        this.forbidden = !this.forbidden;
+        this.changed();
       },
       clock,
       random,

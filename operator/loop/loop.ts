@@ -10,6 +10,7 @@
 import type { Log } from '#proxy/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
+import { hostRecordKind } from '#operator/compile/tenancy/record.ts';
 import { FirstTurn, type Slices } from './first-turn.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
@@ -137,7 +138,7 @@ class ReconcileLoop implements Loop {
     for (const change of store.takeChanges()) {
       const key = keyIn(change);
       const kind = key.slice(0, key.indexOf('/'));
-      if (kind === discoveredKind || resourceKindsByName.get(kind)?.live === true) {
+      if (kind === discoveredKind || kind === hostRecordKind || resourceKindsByName.get(kind)?.live === true) {
         live.push(change);
       } else {
         held = true;

@@ -7,6 +7,7 @@ import type { Log } from '#proxy/process/log.ts';
 import { trimAfter } from '#proxy/process/trim.ts';
 import { createCompiler, type Compiler, type CompilerOptions } from '#operator/compile/compile.ts';
 import type { GatewayApiFacts } from '#operator/compile/gateway-facts.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
 import { startLoop, type Loop } from '#operator/loop/loop.ts';
 import { FleetQuestions, type AskFleet } from '#operator/publish/ask-fleet.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
@@ -56,6 +57,8 @@ export interface ControlOptions {
   readonly runner?: ChildRunnerOptions;
   /** Gets the facts about objects of the Gateway API that a compile has changed. */
   readonly onFacts?: (facts: ReadonlyMap<string, GatewayApiFacts | null>) => void;
+  /** Gets the claims on hosts that a compile has changed. */
+  readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
   /** Gets a line for each object whose conditions changed. */
@@ -71,6 +74,7 @@ export async function startControl({
   signal,
   writing,
   onFacts,
+  onHostClaims,
   functions: given,
   registries: registryOptions,
   runner = { env: {}, argv: [] },
@@ -112,6 +116,7 @@ export async function startControl({
       compile(changes) {
         const delta = compiler.update(changes);
         if (delta.facts !== undefined) onFacts?.(delta.facts);
+        if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
         registries.compiled(delta);
         return delta;
       },

@@ -140,6 +140,9 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
   });
   const unserved = input.diagnostics.find(({ code }) => aboutServing.has(code));
   if (unserved !== undefined) return no(conditionReasons.of(unserved.code), told([unserved]));
+  const waiting = input.diagnostics.filter(({ code }) => code === 'HostPending');
+  if (waiting.length > 0)
+    return { ...about, status: 'Unknown', reason: conditionReasons.pending, message: told(waiting) };
   if (units.size === 0) {
     return errors.length > 0
       ? no(conditionReasons.refused, 'The object has errors, so no proxy runs it.')

@@ -9,6 +9,7 @@ import { resourceKinds } from '#operator/resources/index.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
 import { until } from '#test/support/fleet.ts';
 import { applyIngress, applyService } from '#test/support/shop.ts';
+import { deployOperator } from '#test/support/operator-deployment.ts';
 import { TestNamespace } from '#test/support/test-namespace.ts';
 
 const cli = join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
@@ -30,29 +31,6 @@ function easegress(
     });
     child.stdin?.end(stdin);
   });
-}
-
-/** As the chart has it, in short. */
-async function deployOperator(
-  namespace: TestNamespace,
-  release: string,
-  args: readonly string[],
-): Promise<AsyncDisposable> {
-  const labels = {
-    'app.kubernetes.io/name': 'easegress',
-    'app.kubernetes.io/instance': release,
-    'app.kubernetes.io/component': 'operator',
-  };
-  const containers = [{ name: 'operator', image: 'easegress', args: ['operator', '--kubernetes', ...args] }];
-  const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } };
-  await namespace.client.request({
-    method: 'POST',
-    path: `/apis/apps/v1/namespaces/${namespace.name}/deployments`,
-    body: { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: `${release}-operator`, labels }, spec },
-  });
-  // Commands without --release look for the only operator of the cluster.
-  const path = `/apis/apps/v1/namespaces/${namespace.name}/deployments/${release}-operator`;
-  return { [Symbol.asyncDispose]: async () => void (await namespace.client.request({ method: 'DELETE', path })) };
 }
 
 const server = (port: number, backend: string) => ({

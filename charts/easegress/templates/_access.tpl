@@ -241,6 +241,13 @@
   resourceNames: ['{{ include "easegress.fullname" . }}-mesh-ca']
   verbs: [list, watch, update]
 {{- end }}
+{{- if eq (toString .Values.tenancy) "strict" }}
+# Without this rule, the holders of hosts are not recorded, and an older object can take a host from another namespace.
+- apiGroups: ['']
+  resources: [configmaps]
+  resourceNames: ['{{ include "easegress.fullname" . }}-hosts-0', '{{ include "easegress.fullname" . }}-hosts-1', '{{ include "easegress.fullname" . }}-hosts-2', '{{ include "easegress.fullname" . }}-hosts-3', '{{ include "easegress.fullname" . }}-hosts-4', '{{ include "easegress.fullname" . }}-hosts-5', '{{ include "easegress.fullname" . }}-hosts-6', '{{ include "easegress.fullname" . }}-hosts-7', '{{ include "easegress.fullname" . }}-hosts-8', '{{ include "easegress.fullname" . }}-hosts-9', '{{ include "easegress.fullname" . }}-hosts-10', '{{ include "easegress.fullname" . }}-hosts-11', '{{ include "easegress.fullname" . }}-hosts-12', '{{ include "easegress.fullname" . }}-hosts-13', '{{ include "easegress.fullname" . }}-hosts-14', '{{ include "easegress.fullname" . }}-hosts-15']
+  verbs: [list, watch, update]
+{{- end }}
 {{- end -}}
 
 {{- define "easegress.access.cluster" -}}

@@ -69,8 +69,9 @@ export function listenerFacts(
 ): { readonly listeners: ListenerFacts[]; readonly lost: Diagnostic[] } {
   const counts = new Map(read.get(attachedCell, keyOf(holder.source.origin)));
   const lost = states.map((listener, index) => lostHostname(read, holder, listener, index));
+  const faults = lost.map((finding) => (finding?.code === 'HostPending' ? null : finding));
   return {
-    listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, lost[index] ?? null)),
+    listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, faults[index] ?? null)),
     lost: lost.filter((finding) => finding !== null),
   };
 }

@@ -12,7 +12,7 @@ import { memberOrigin, memberTitle } from '../ingress/member-id.ts';
 import { servedMembers } from '../ingress/order.ts';
 import { areaOf, seniority } from '../tenancy/areas.ts';
 import { holderAgainst } from '../tenancy/holders.ts';
-import { hostRefusal, isStrict } from '../tenancy/hosts.ts';
+import { hostRefusal, isStrict, pendingFinding } from '../tenancy/hosts.ts';
 import type { ServedListener } from './attachment.ts';
 import { type Bypass, bypassesOf } from './bypasses.ts';
 import { covers, hostMatchOf } from './hostnames.ts';
@@ -75,7 +75,7 @@ function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
     areaOf(match) ?? '',
   );
   // A Gateway or ListenerSet shares its hosts with the routes that it allows.
-  if (holder !== null && keyOf(holder) === listener.parent) return null;
+  if (holder !== null && keyOf(holder) === listener.parent) return pendingFinding(read, origin, match, fieldOf(hosted));
   return hostRefusal(read, { object: origin, createdAt: route.createdAt }, match, fieldOf(hosted));
 }
 

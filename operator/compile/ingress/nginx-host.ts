@@ -5,7 +5,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import { hostTlsKeys } from '#operator/nginx/features/client-tls.ts';
 import type { Annotations } from '#operator/nginx/keys.ts';
 import type { Reader } from '../graph.ts';
-import { mayHave } from '../tenancy/hosts.ts';
+import { isUnopposed } from '../tenancy/hosts.ts';
 import { anyHost, canaryClaims, hostMatches, type IngressHostClaim } from './claims.ts';
 import { servedCell } from './class.ts';
 import type { ClaimedSetting } from './nginx-claims.ts';
@@ -102,13 +102,13 @@ function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim
     if (nginx === undefined || !isNeighbour(id, claims[0]?.id ?? '')) return [];
     const claimant = { object: memberOrigin(id), createdAt: youngest };
     return nginx.aliases.filter(
-      (alias) => oldestOf(read, alias) === null && mayHave(read, claimant, hostMatches(alias)[0] ?? null),
+      (alias) => oldestOf(read, alias) === null && isUnopposed(read, claimant, hostMatches(alias)[0] ?? null),
     );
   });
   return [...new Set(names)].slice(0, mostAliases);
 }
 
-/** An alias yields to every other claim. */
+/** An alias yields to every other claim, unless it was recorded first. */
 const youngest = '9999-12-31T23:59:59Z';
 
 function settingsFor(

@@ -11,7 +11,8 @@ import { emit, type Output, sameOutput } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { secretUses, tlsHostClaims } from './claims.ts';
 import { isServed } from './class.ts';
-import { memberTitle } from './member-id.ts';
+import { memberOrigin, memberTitle } from './member-id.ts';
+import { isUnopposed } from '../tenancy/hosts.ts';
 import { ingressOptions } from './options.ts';
 import { oldestOf } from './order.ts';
 import type { Place } from '../references.ts';
@@ -25,9 +26,10 @@ const tlsHostCell: CellKind<string> = {
   compute(host, read) {
     let unruled = '';
     const holder = oldestOf(read, host)?.name;
-    for (const [, { id, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
+    for (const [member, { id, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
       if (!isServed(read, id)) continue;
       if (holder !== undefined && namespaceOf(holder) !== namespaceOf(id)) continue;
+      if (isForeign(read, host, { id, member })) continue;
       const secret = typeof named === 'string' ? named : named.find((one) => isValidFor(read, one, host));
       if (secret === undefined) continue;
       if (ruled) return `${id} ${secret}`;
@@ -36,6 +38,12 @@ const tlsHostCell: CellKind<string> = {
     return unruled;
   },
 };
+
+/** Objects of other kinds hold hosts too. A wildcard certificate is also for the tenant's own names below it. */
+function isForeign(read: Reader, host: string, { id, member }: { id: string; member: string }): boolean {
+  const claimant = { object: memberOrigin(id), createdAt: member.slice(0, member.indexOf(' ')) };
+  return !host.startsWith('*') && !isUnopposed(read, claimant, { kind: 'exact', value: host });
+}
 
 /** For a host that no TLS entry of the Ingress lists: one of its certificates, or the default one, is valid for it. */
 export function hasCertificate(read: Reader, id: string, host: string): boolean {

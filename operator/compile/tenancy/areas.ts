@@ -12,6 +12,7 @@ import type { Group } from '../group.ts';
 import { hostsOf } from '../host-matches.ts';
 import { hostMatches, hostsOfIngress } from '../ingress/claims.ts';
 import type { RouteMember } from '../ingress/member-claims.ts';
+import { wwwCounterpart } from '../ingress/nginx-claims.ts';
 
 export const otherHosts = '*';
 
@@ -44,6 +45,11 @@ export function areaOf(match: HostMatch | null): string | null {
   return wildcardsAbove(`x${host}`).at(-1) ?? otherHosts;
 }
 
+/** As users write it. */
+export function areaText(area: string): string {
+  return area.startsWith('.') ? `*${area}` : area;
+}
+
 /** The widest first. */
 export function wildcardsAbove(area: string): string[] {
   const found: string[] = [];
@@ -73,8 +79,11 @@ interface MemberClaim {
 
 export function areaClaimsOf(object: TypedObject<'HTTPServer'> | TypedObject<'Ingress'>): MemberClaim[] {
   const { kind, namespace, name, createdAt } = object;
-  const matches = object.kind === 'HTTPServer' ? matchesOfServer(object) : matchesOfIngress(object);
-  return hostAreaClaims({ kind, namespace, name }, createdAt, matches);
+  const origin = { kind, namespace, name };
+  if (object.kind === 'HTTPServer') return hostAreaClaims(origin, createdAt, matchesOfServer(object));
+  // An alias counts as younger than every host.
+  const aliases = hostAreaClaims(origin, `9999${createdAt}`, aliasesOfIngress(object));
+  return [...hostAreaClaims(origin, createdAt, matchesOfIngress(object)), ...aliases];
 }
 
 export function memberAreaClaims({ origin, createdAt, hosts }: RouteMember): MemberClaim[] {
@@ -116,4 +125,13 @@ function matchesOfServer({ spec }: TypedObject<'HTTPServer'>): (HostMatch | null
 function matchesOfIngress({ spec }: TypedObject<'Ingress'>): (HostMatch | null)[] {
   const claimed = [...hostsOfIngress(spec)].flatMap(([host, { claimed: is }]) => (is ? [host] : []));
   return [...claimed, ...spec.closedHosts.map(({ host }) => host)].map((host) => hostMatches(host)[0] ?? null);
+}
+
+/** The further names that annotations of ingress-nginx give to its hosts. */
+function aliasesOfIngress({ spec }: TypedObject<'Ingress'>): HostMatch[] {
+  const route = spec.nginx?.route;
+  if (route === undefined) return [];
+  const hosts = [...hostsOfIngress(spec)].filter(([host, { claimed }]) => claimed && hostMatches(host).length > 0);
+  if (hosts.length === 0) return [];
+  return [...route.aliases, ...hosts.flatMap(([host]) => wwwCounterpart(route, host) ?? [])].flatMap(hostMatches);
 }

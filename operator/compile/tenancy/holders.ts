@@ -1,6 +1,7 @@
-// Decides which namespace holds a host under `tenancy: strict`. Objects of any kind claim hosts in order of age. A
-// claim is valid unless it overlaps an older valid claim from another namespace: the same host, a wildcard above it or,
-// for a wildcard, anything below it. The holder may share a host through a ReferenceGrant.
+// Decides which namespace holds a host under `tenancy: strict`. Objects of any kind claim hosts, in the order that
+// record.ts describes. A recorded area is only for the namespace of its entry. A claim is valid unless it overlaps an
+// earlier valid claim from another namespace: the same host, a wildcard above it or, for a wildcard, anything below it.
+// The holder may share a host through a ReferenceGrant.
 //
 // Names are settled one by one. Wildcards of one domain are settled together, since each may depend on names and
 // wildcards below and above it; where there are none, a name costs nothing but its own claims.
@@ -9,20 +10,60 @@ import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { isOnSharedPorts } from '../gateway/host-claims.ts';
 import { isGranted } from '../grants.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import type { CellChange, CellKind, Reader } from '../graph.ts';
 import { servedCell } from '../ingress/class.ts';
-import { areaClaims, domainClaims, domainOf, otherHosts, wildcardClaims, wildcardsAbove } from './areas.ts';
+import type { HostClaim } from '../result.ts';
+import {
+  type AreaClaim,
+  areaClaims,
+  domainClaims,
+  domainOf,
+  otherHosts,
+  wildcardClaims,
+  wildcardsAbove,
+} from './areas.ts';
+import { type HostEntry, recordedDomain, recordedHost, reservedOrder, unrecorded } from './record.ts';
+
+interface Claim {
+  readonly object: Origin;
+  /** The object's seniority(). */
+  readonly order: string;
+}
 
 interface Holder {
   readonly object: Origin;
-  /** Place among all claims, by age. */
+  readonly area: string;
+  /** Place among all claims. */
   readonly order: string;
+  /** Key of the claim in its groups; `` if the area is reserved. */
+  readonly member: string;
+  /** pending: not recorded yet · reserved: recorded, but without a valid claim · assigned: by an administrator. */
+  readonly state: 'held' | 'pending' | 'reserved' | 'assigned';
 }
 
 interface Wildcard {
   readonly holder: Holder | null;
-  /** By order of the claim that does not count: who has something of it. */
-  readonly refused: Readonly<Record<string, Origin>>;
+  /** By member of the claim that does not count: who has something of it. */
+  readonly refused: Readonly<Record<string, Holder>>;
+}
+
+/** Null if the area is recorded for another namespace. */
+function candidateOf(
+  read: Reader,
+  member: string,
+  { object, area }: AreaClaim,
+  entry?: HostEntry | null,
+): Holder | null {
+  if (entry == null) {
+    const { order, waits } = unrecorded(read, area, member);
+    return { object, area, order, member, state: waits ? 'pending' : 'held' };
+  }
+  if (entry.holder.namespace !== object.namespace) return null;
+  return { object, area, order: entry.order, member, state: entry.assigned === true ? 'assigned' : 'held' };
+}
+
+function reservationOf({ holder, area }: HostEntry): Holder {
+  return { object: holder, area, order: reservedOrder, member: '', state: 'reserved' };
 }
 
 /** By area. Key: the last label with its dot. */
@@ -32,32 +73,37 @@ const wildcardsCell: CellKind<Readonly<Record<string, Wildcard>>> = {
   same: sameValue,
   compute(domain, read) {
     const wildcards = new Map<string, OpenWildcard>();
-    let youngest = '';
-    for (const [order, { area }] of read.get(wildcardClaims, domain)?.entries() ?? []) {
-      wildcards.set(area, { holder: null, refused: {}, below: new Map() });
-      youngest = order;
+    const claimed = Array.from(read.get(wildcardClaims, domain)?.entries() ?? [], ([, { area }]) => area);
+    for (const area of [...claimed, ...(read.get(recordedDomain, domain)?.keys() ?? [])]) {
+      if (area.startsWith('.')) wildcards.set(area, { holder: null, refused: {}, below: new Map() });
     }
     if (wildcards.size === 0) return none;
-    const named = new Set<string>();
-    for (const [order, { object, area, above: wider }] of read.get(domainClaims, domain)?.entries() ?? []) {
+    const settled = new Set<string>();
+    let open = wildcards.size;
+    for (const holder of candidatesIn(read, domain, wildcards)) {
       // A later claim cannot displace a wildcard.
-      if (order > youngest) break;
+      if (open === 0) break;
+      const { object, area, state } = holder;
+      if (settled.has(area) || (state !== 'reserved' && !isServed(read, object))) continue;
       const own = wildcards.get(area);
-      if (own === undefined && (named.has(area) || !wider.some((each) => wildcards.has(each)))) continue;
-      if ((own !== undefined && own.holder !== null) || !isServed(read, object)) continue;
-      const above = wider.flatMap((each) => wildcards.get(each) ?? []);
-      const winner = firstAgainst(read, object, above) ?? (own === undefined ? null : firstBelow(read, object, own));
-      if (winner === null) {
-        const holder = { object, order };
-        if (own === undefined) named.add(area);
-        else own.holder = holder;
-        for (const { below } of above) {
-          const known = below.get(object.namespace);
-          if (known === undefined) below.set(object.namespace, [object]);
-          else if (known.at(-1) !== object) known.push(object);
-        }
-      } else if (own !== undefined) {
-        own.refused[order] = winner;
+      const above = wildcardsAbove(area).flatMap((each) => wildcards.get(each) ?? []);
+      const winner =
+        state === 'reserved' || state === 'assigned'
+          ? null
+          : (firstAgainst(read, object, above) ?? (own === undefined ? null : firstBelow(read, object, own)));
+      if (winner !== null) {
+        if (own !== undefined) own.refused[holder.member] = winner;
+        continue;
+      }
+      settled.add(area);
+      if (own !== undefined) {
+        own.holder = holder;
+        open--;
+      }
+      for (const { below } of above) {
+        const known = below.get(object.namespace);
+        if (known === undefined) below.set(object.namespace, [holder]);
+        else if (known.at(-1)?.object !== object) known.push(holder);
       }
     }
     return Object.fromEntries([...wildcards].map(([area, { holder, refused }]) => [area, { holder, refused }]));
@@ -68,57 +114,135 @@ const none: Readonly<Record<string, Wildcard>> = {};
 
 interface OpenWildcard {
   holder: Holder | null;
-  readonly refused: Record<string, Origin>;
-  /** Objects that have something below it, by namespace. */
-  readonly below: Map<string, Origin[]>;
+  readonly refused: Record<string, Holder>;
+  /** Holders of something below it, by namespace. */
+  readonly below: Map<string, Holder[]>;
 }
 
-function firstAgainst(read: Reader, object: Origin, above: readonly Pick<Wildcard, 'holder'>[]): Origin | null {
-  const found = above.find(({ holder }) => holder !== null && !mayShare(read, object, holder.object));
-  return found?.holder?.object ?? null;
+/** For the wildcards of a domain and for what lies below them, in order. */
+function candidatesIn(read: Reader, domain: string, wildcards: ReadonlyMap<string, unknown>): Holder[] {
+  const entries = read.get(recordedDomain, domain);
+  const matters = (area: string, above: readonly string[]): boolean =>
+    wildcards.has(area) || above.some((each) => wildcards.has(each));
+  const found: Holder[] = [];
+  for (const [member, claim] of read.get(domainClaims, domain)?.entries() ?? []) {
+    const holder = matters(claim.area, claim.above) ? candidateOf(read, member, claim, entries?.get(claim.area)) : null;
+    if (holder !== null) found.push(holder);
+  }
+  for (const [area, entry] of entries ?? []) if (matters(area, wildcardsAbove(area))) found.push(reservationOf(entry));
+  return found.toSorted((a, b) => compare(a.order, b.order) || compare(a.member, b.member) || compare(a.area, b.area));
 }
 
-function firstBelow(read: Reader, object: Origin, { below }: OpenWildcard): Origin | null {
+function compare(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}
+
+function firstAgainst(read: Reader, object: Origin, above: readonly Pick<Wildcard, 'holder'>[]): Holder | null {
+  return above.find(({ holder }) => holder !== null && !mayShare(read, object, holder.object))?.holder ?? null;
+}
+
+function firstBelow(read: Reader, object: Origin, { below }: OpenWildcard): Holder | null {
   for (const [namespace, holders] of below) {
     if (namespace === object.namespace) continue;
-    const found = holders.find((holder) => !mayShare(read, object, holder));
+    const found = holders.find((holder) => !mayShare(read, object, holder.object));
     if (found !== undefined) return found;
   }
   return null;
 }
 
-/** The holder of an area. Key: the area. */
-const holderCell: CellKind<Holder | null> = {
+/** The holder of an area. It is an output while the area has claims. Key: the area. */
+export const holderCell: CellKind<Holder | null> = {
   name: 'tenant-holder',
   level: 4,
   same: sameValue,
   compute(area, read) {
     if (area.startsWith('.')) return wildcardOf(read, area)?.holder ?? null;
-    for (const [order, { object }] of read.get(areaClaims, area)?.entries() ?? []) {
-      if (isServed(read, object) && wildcardAgainst(read, { object, order }, area) === null) return { object, order };
+    const entry = read.get(recordedHost, area);
+    for (const [member, claim] of read.get(areaClaims, area)?.entries() ?? []) {
+      const holder = candidateOf(read, member, claim, entry);
+      if (holder === null || !isServed(read, holder.object)) continue;
+      if (holder.state === 'assigned' || wildcardAgainst(read, holder, area) === null) return holder;
     }
-    return null;
+    return entry === null ? null : reservationOf(entry);
   },
 };
 
-/** The object that has `area` in the place of the one that claims it; null = that one may have it. */
-export function holderAgainst(read: Reader, claim: Holder, area: string): Origin | null {
-  const holder = read.get(holderCell, area);
-  if (holder !== null) return mayShare(read, claim.object, holder.object) ? null : holder.object;
-  if (area.startsWith('.')) {
-    const refused = wildcardOf(read, area)?.refused[`${claim.order} ${area}`];
-    return refused ?? wildcardAgainst(read, claim, area) ?? nameAgainst(read, claim, area);
+/** For the leader, who records them: the valid claims that have changed, by area. */
+export function changedHostClaims(changes: readonly CellChange[]): Map<string, HostClaim | null> {
+  const claims = new Map<string, HostClaim | null>();
+  for (const { kind, key, after } of changes) {
+    if (kind !== holderCell.name) continue;
+    // Type-safe because of the kind.
+    const holder = after as Holder | null | undefined;
+    const isClaimed = holder != null && holder.state !== 'reserved';
+    claims.set(key, isClaimed ? { object: holder.object, seniority: holder.member.slice(0, -key.length - 1) } : null);
   }
-  return wildcardAgainst(read, claim, area);
+  return claims;
 }
 
-/** For an unclaimed wildcard: the holder of a name below it. */
-function nameAgainst(read: Reader, { object, order }: Holder, wildcard: string): Origin | null {
+/** The object that has `area` in the place of the one that claims it; null = that one may have it. */
+export function holderAgainst(read: Reader, claim: Claim, area: string): Origin | null {
+  return opponentOf(read, claim, area)?.object ?? null;
+}
+
+/** The same with all that is known about the holder. */
+export function opponentOf(read: Reader, { object, order: seniority }: Claim, area: string): Holder | null {
+  const holder = read.get(holderCell, area);
+  if (holder !== null && !mayShare(read, object, holder.object)) return holder;
+  if (holder !== null && holder.state !== 'reserved') return null;
+  // An area may be reserved because its holder has lost a grant, so those who may share it are checked as well.
+  const claim = { object, order: entryFor(read, object, area)?.order ?? unrecorded(read, area, seniority).order };
+  if (!area.startsWith('.')) return wildcardAgainst(read, claim, area);
+  const refused = wildcardOf(read, area)?.refused[`${seniority} ${area}`];
+  return refused ?? wildcardAgainst(read, claim, area) ?? nameAgainst(read, claim, area);
+}
+
+/** A listener may narrow the wildcard of a route to one that nobody claims. That one has the place of the wider one. */
+function entryFor(read: Reader, object: Origin, area: string): HostEntry | null {
+  for (const each of coveringAreas(area)) {
+    const entry = read.get(recordedHost, each);
+    if (entry !== null && mayShare(read, object, entry.holder)) return entry;
+  }
+  return null;
+}
+
+/** The claim that the area waits for to be recorded; null = it does not wait. */
+export function pendingHolder(read: Reader, area: string): Holder | null {
+  for (const each of coveringAreas(area)) {
+    const holder = read.get(holderCell, each);
+    if (holder !== null) return holder.state === 'pending' && !isCovered(read, holder) ? holder : null;
+  }
+  return null;
+}
+
+/** If its namespace gets the requests anyway, waiting would send them to a wider rule, past the protections of this one. */
+function isCovered(read: Reader, { area, object }: Holder): boolean {
+  for (const wider of [...wildcardsAbove(area).toReversed(), otherHosts]) {
+    const holder = read.get(holderCell, wider);
+    if (holder === null || holder.state === 'pending' || holder.state === 'reserved') continue;
+    if (holder.object.namespace === object.namespace) return true;
+  }
+  return false;
+}
+
+/** The area and, for a wildcard, the wider ones from the nearest on. */
+function coveringAreas(area: string): string[] {
+  return area.startsWith('.') ? [area, ...wildcardsAbove(area).toReversed()] : [area];
+}
+
+/** For an unclaimed wildcard: the earlier holder of something below it. */
+function nameAgainst(read: Reader, { object, order }: Claim, wildcard: string): Holder | null {
   const domain = domainOf(wildcard) ?? '';
-  for (const [claim, { object: other, area, above }] of read.get(domainClaims, domain)?.entries() ?? []) {
-    if (claim > order) break;
-    if (other.namespace === object.namespace || !above.includes(wildcard) || mayShare(read, object, other)) continue;
-    if (read.get(holderCell, area)?.object.namespace === other.namespace) return other;
+  const others = new Set<string>();
+  for (const [, { object: other, area }] of read.get(domainClaims, domain)?.entries() ?? []) {
+    if (other.namespace !== object.namespace && area.endsWith(wildcard)) others.add(area);
+  }
+  for (const [area, { holder }] of read.get(recordedDomain, domain) ?? []) {
+    if (holder.namespace !== object.namespace && area.endsWith(wildcard)) others.add(area);
+  }
+  for (const area of [...others].toSorted()) {
+    const holder = read.get(holderCell, area);
+    if (holder !== null && holder.order < order && !mayShare(read, object, holder.object)) return holder;
   }
   return null;
 }
@@ -127,13 +251,13 @@ function nameAgainst(read: Reader, { object, order }: Holder, wildcard: string):
 export function namespaceOfName(read: Reader, name: string): string | null {
   for (const area of [name, ...wildcardsAbove(name).toReversed()]) {
     const holder = read.get(holderCell, area);
-    if (holder !== null) return holder.object.namespace;
+    if (holder !== null && opponentOf(read, holder, area) === null) return holder.object.namespace;
   }
   return null;
 }
 
-/** The holder of an older wildcard above a name. */
-function wildcardAgainst(read: Reader, { object, order }: Holder, name: string): Origin | null {
+/** The holder of an earlier wildcard above a name. `order`: the place among all claims. */
+function wildcardAgainst(read: Reader, { object, order }: Claim, name: string): Holder | null {
   if (name === otherHosts) return null;
   const above = wildcardsAbove(name).flatMap((area) => wildcardOf(read, area) ?? []);
   return firstAgainst(

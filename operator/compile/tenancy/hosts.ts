@@ -10,9 +10,10 @@ import { hostsOf } from '../host-matches.ts';
 import { hostMatches } from '../ingress/claims.ts';
 import type { Parsed } from '../inputs.ts';
 import { routeMemberOf } from '../route-members.ts';
-import { areaOf, otherHosts, seniority } from './areas.ts';
-import { holderAgainst, namespaceOfName } from './holders.ts';
+import { areaOf, areaText, otherHosts, seniority } from './areas.ts';
+import { namespaceOfName, opponentOf, pendingHolder } from './holders.ts';
 import { tenancyInput } from './options.ts';
+import { hasRoom, releaseMinutes } from './record.ts';
 
 interface Claimant {
   readonly object: Origin;
@@ -24,10 +25,15 @@ export function isStrict(read: Reader): boolean {
 }
 
 /** Null = any host. */
-export function mayHave(read: Reader, { object, createdAt }: Claimant, match: HostMatch | null): boolean {
+export function mayHave(read: Reader, claimant: Claimant, match: HostMatch | null): boolean {
+  return !isStrict(read) || (isUnopposed(read, claimant, match) && pendingHolder(read, areaOf(match) ?? '') === null);
+}
+
+/** Like mayHave(), but also while the holder waits to be recorded. */
+export function isUnopposed(read: Reader, { object, createdAt }: Claimant, match: HostMatch | null): boolean {
   if (!isStrict(read)) return true;
   const area = areaOf(match);
-  return area !== null && holderAgainst(read, { object, order: seniority(object, createdAt) }, area) === null;
+  return area !== null && opponentOf(read, { object, order: seniority(object, createdAt) }, area) === null;
 }
 
 /** Answering a challenge yields a certificate for the name, so only its holder may do so, not those who share it. */
@@ -50,15 +56,33 @@ export function hostRefusal(
     const message = `${text} overlaps with hosts of every namespace, so it is not served with \`tenancy: strict\`; use host names, or a wildcard such as *.example.com`;
     return diagnostic('HostNotGranted', object, path, message);
   }
-  const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, area);
-  if (holder === null) return null;
-  const { kind, namespace, name } = holder;
+  const holder = opponentOf(read, { object, order: seniority(object, createdAt) }, area);
+  if (holder === null) return pendingFinding(read, object, match, path);
+  const { kind, namespace, name } = holder.object;
+  const whose = `${area === otherHosts ? 'requests for all other hosts belong' : `${text} belongs`} to namespace ${namespace}`;
+  if (holder.state === 'reserved') {
+    const message = `${whose}, which keeps ${areaText(holder.area)} for ${releaseMinutes} minutes after its last valid claim; wait, use another host, or ask an administrator for \`easegress hosts assign\``;
+    return diagnostic('HostNotGranted', object, path, message);
+  }
   const group = resourceKindsByName.get(kind)?.group ?? '';
-  const what =
-    area === otherHosts
-      ? `requests for all other hosts belong to namespace ${namespace}: ${kind} ${name} claimed them first`
-      : `${text} belongs to namespace ${namespace}: ${kind} ${name} claimed it, or a host that overlaps with it, first`;
-  const message = `${what}; create a ReferenceGrant there from ${apiKindOf(object.kind)} in ${object.namespace} to ${apiKindOf(kind)} ${name} (group ${group}), or use another host`;
+  const what = area === otherHosts ? 'them' : 'it, or a host that overlaps with it,';
+  const why =
+    holder.state === 'assigned' ? `an administrator assigned ${what} there` : `${kind} ${name} claimed ${what} first`;
+  const message = `${whose}: ${why}; create a ReferenceGrant there from ${apiKindOf(object.kind)} in ${object.namespace} to ${apiKindOf(kind)} ${name} (group ${group}), or use another host`;
+  return diagnostic('HostNotGranted', object, path, message);
+}
+
+/** The finding about a host that is not served because its holder is not recorded; null = it is. */
+export function pendingFinding(read: Reader, object: Origin, match: HostMatch | null, path: string): Diagnostic | null {
+  const holder = pendingHolder(read, areaOf(match) ?? '');
+  if (holder === null) return null;
+  const { namespace } = holder.object;
+  const text = match === null ? 'any host' : hostText(match);
+  if (hasRoom(read, holder.area, namespace)) {
+    const message = `${text} is served once the operator has recorded namespace ${namespace} as its holder; if this lasts, read the log of the leading operator`;
+    return diagnostic('HostPending', object, path, message);
+  }
+  const message = `${text} is not served, because the record of host holders has no more room for namespace ${namespace}; remove unused hosts, or replace names with a wildcard`;
   return diagnostic('HostNotGranted', object, path, message);
 }
 

@@ -17,7 +17,7 @@ export function ingressEvents(diagnostics: readonly Diagnostic[], about: Told['a
     ...(normal.has(reason) ? { type: 'Normal' } : {}),
   });
   const events = diagnostics
-    .filter(({ code }) => code !== 'AnnotationWithoutMeaning')
+    .filter(({ code }) => code !== 'AnnotationWithoutMeaning' && code !== 'HostPending')
     .toSorted((a, b) => Number(rationed.has(a.code)) - Number(rationed.has(b.code)))
     .map(({ code, path, message }) => event(code, path === '' ? message : `${path}: ${message}`));
   const meaningless = diagnostics.filter(({ code }) => code === 'AnnotationWithoutMeaning');

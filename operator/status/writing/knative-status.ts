@@ -67,9 +67,11 @@ export function knativeStatus(status: ObjectStatus, { gateway, everywhere, prese
   const storedOf = (type: string) => stored.conditions.find((condition) => condition.type === type);
   const wasReady = isCurrent && storedOf('Ready')?.status === 'True';
   const errors = status.diagnostics.filter(
-    ({ severity, code }) => severity === 'error' && code !== 'CertificateExpired',
+    ({ severity, code }) => (severity === 'error' && code !== 'CertificateExpired') || code === 'HostPending',
   );
-  const invalid = errors.filter(({ code }) => !aboutReferences.has(code) && code !== 'DomainConflict');
+  const invalid = errors.filter(
+    ({ code }) => !aboutReferences.has(code) && code !== 'DomainConflict' && code !== 'HostPending',
+  );
   const ready = faultOf(errors) ?? rejectionOf(status) ?? (everywhere || wasReady ? yes : waiting);
   const verdicts = { LoadBalancerReady: ready, NetworkConfigured: faultOf(invalid) ?? yes, Ready: ready };
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
@@ -96,7 +98,12 @@ const waiting: Verdict = {
 };
 
 /** Knative creates these objects at about the same time as the Ingress, and `kn` gives up when it sees False. */
-const stillToCome: ReadonlySet<string> = new Set(['ServiceNotFound', 'SecretNotFound', 'RewriteHostNotServed']);
+const stillToCome: ReadonlySet<string> = new Set([
+  'ServiceNotFound',
+  'SecretNotFound',
+  'RewriteHostNotServed',
+  'HostPending',
+]);
 
 function faultOf(errors: readonly Diagnostic[]): Verdict | null {
   const lasting = errors.find(({ code }) => !stillToCome.has(code));

@@ -246,7 +246,9 @@ export class StatusAttempts {
   /** Milliseconds until an address may be published; null = wait for a change. */
   private untilReached({ key, status: { conditions, diagnostics }, track }: Looked): number | null {
     const { statuses, clock } = this.options;
-    const idle = !statuses.hasUnits(key) && diagnostics.every(({ severity }) => severity !== 'error');
+    const idle =
+      !statuses.hasUnits(key) &&
+      diagnostics.every(({ severity, code }) => severity !== 'error' && code !== 'HostPending');
     if (!idle && conditionOf(conditions, conditionTypes.programmed)?.status !== 'True') return null;
     const left = this.termPatience();
     if (left > 0) return left;

@@ -5,8 +5,16 @@ export const tenancyDiagnostics = {
     severity: 'error',
     title: 'Host belongs to another namespace',
     cause:
-      'The gateway serves several tenants (`tenancy: strict`). An older object of another namespace has the host, or a wildcard that overlaps with it. Other hosts of the object are served.',
+      'The gateway serves several tenants (`tenancy: strict`). Another namespace holds the host or a wildcard that overlaps with it, or did so in the last ten minutes; or the record of holders is full. Other hosts of the object are served.',
     remedy:
-      'Use a host of your own. To share the host, create the ReferenceGrant that the message describes in the namespace that has it.',
+      'Use a host of your own. To share the host, create the ReferenceGrant that the message describes in the namespace that has it. An administrator can move it with `easegress hosts assign`.',
+  },
+  HostPending: {
+    severity: 'info',
+    title: 'Host is not recorded yet',
+    cause:
+      'With `tenancy: strict`, a new host is served once the leading operator has recorded which namespace holds it. That normally takes milliseconds.',
+    remedy:
+      'If it lasts, check that an operator leads, and that its log reports no failure to write the record of host holders.',
   },
 } as const;

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { shardNames } from '#operator/tenancy/shard.ts';
+import { renderText } from '#test/support/chart.ts';
+
+it.each([{}, { watchNamespaces: ['a'] }])(
+  'only strict tenancy grants the record of host holders: %j',
+  async (values) => {
+    const [trusted, strict] = await Promise.all([renderText(values), renderText({ ...values, tenancy: 'strict' })]);
+    expect(trusted).not.toContain('-hosts-');
+    const [, names = ''] = /resourceNames: (.*-hosts-.*)\n *verbs: \[list, watch, update\]/.exec(strict) ?? [];
+    expect(names.match(/hosts-\d+/g)).toEqual(shardNames);
+  },
+);
