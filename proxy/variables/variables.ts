@@ -27,12 +27,16 @@ export class Variables {
   private decoded = '';
   private isPlain = false;
 
-  constructor(ctx: RequestContext, request: PipelineRequest) {
+  constructor(
+    ctx: RequestContext,
+    request: PipelineRequest,
+    first: Pick<Variables, 'method' | 'target' | 'authority'> = request,
+  ) {
     this.ctx = ctx;
     this.request = request;
-    this.method = request.method;
-    this.target = request.target;
-    this.authority = request.authority;
+    this.method = first.method;
+    this.target = first.target;
+    this.authority = first.authority;
   }
 
   /** The current path, decoded and normalised as in nginx. */
@@ -54,6 +58,15 @@ export class Variables {
     const plain = plainPathOf(target);
     this.isPlain = plain !== null;
     this.decoded = plain ?? nginxPathOf(target);
+  }
+
+  /** With another `$host` and `$request_uri`. Variables that are set later are shared. */
+  withUrl(authority: string, target: string): Variables {
+    const other = new Variables(this.ctx, this.request, { method: this.method, target, authority });
+    other.own = this.own ??= new Map();
+    other.groups = this.groups;
+    other.hasDecodedGroups = this.hasDecodedGroups;
+    return other;
   }
 
   /** `name` is in lower case. */

@@ -75,6 +75,7 @@ beforeAll(async () => {
       'rewrite-target': '/new',
     }),
     nginxIngress('signin', { ...external, 'auth-signin': 'https://$host/start', 'auth-always-set-cookie': 'true' }),
+    nginxIngress('moved', { ...external, 'auth-signin': 'https://$host/start', 'rewrite-target': '/new' }),
     nginxIngress('down', { 'auth-url': `http://127.0.0.1:${await reservePort()}` }),
     nginxIngress('localhost', ownHost),
     nginxIngress('wildcard', ownHost, { host: '*.localhost' }),
@@ -174,6 +175,7 @@ describe('auth-url', () => {
 
   it('redirects to auth-signin', async () => {
     expect(await gateway.outcome('signin', '/a?b&c')).toBe('302 https://signin/start?rd=http://signin%2Fa%3Fb%26c');
+    expect(await gateway.outcome('moved', '/a')).toBe('302 https://moved/start?rd=http://moved%2Fa');
   });
 
   it.each([

@@ -6,6 +6,7 @@ import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { buildPipeline } from '#proxy/pipeline/pipeline.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { Variables } from '#proxy/variables/variables.ts';
 import { nodesOf, pipelineText, testContext, TestKit, testRequest } from '#test/support/pipeline-kit.ts';
 import { forwardAuth } from './filter.ts';
 
@@ -78,6 +79,38 @@ describe('ForwardAuth', () => {
     expect(send({}, '/%2e%2e/health').answer?.status).toBe(400);
     send({}, '/a?b=/../');
     expect(asked.map(({ target }) => target)).toEqual(['/verify/a?b=/../']);
+  });
+
+  function rewritten(sentTarget: string, target: string, sentAuthority = 'shop.test'): Context {
+    return Object.assign(testContext(testRequest(target)), { sentTarget, sentAuthority });
+  }
+
+  it.each([
+    [{}, 'shop.test', '/app/a?b'],
+    [{ afterRewrites: true }, 'a.test', '/a?b'],
+  ])('behind a rewrite, with %j, describes and returns to %s%s', (fields, host, target) => {
+    const { run, asked } = setUp({ ...fields, signIn: '/in?rd=$escaped_request_uri' }, 401);
+    const { answer } = run(rewritten('/app/a?b', '/a?b'));
+    expect(answer?.headers.get('location')).toBe(`http://${host}/in?rd=${encodeURIComponent(target)}`);
+    const names = ['x-forwarded-host', 'x-forwarded-uri', 'x-original-uri', 'x-original-url'];
+    expect(names.map((name) => asked[0]?.headers.get(name))).toEqual([host, target, target, `http://${host}${target}`]);
+  });
+
+  it.each([
+    ['/app/open/../admin?a', '/admin?a', '/app/admin?a'],
+    ['/app/open/%2e%2e/admin/a%2Fb', '/admin/a%2Fb', '/app/admin/a%2Fb'],
+    ['/app/open/..;/admin', '/admin', '/app/admin'],
+    ['/app/a//b%2Fc', '/a//b%2Fc', '/app/a//b%2Fc'],
+  ])('describes %s, which has become %s, as %s', (sent, target, described) => {
+    const { run, asked } = setUp({});
+    run(rewritten(sent, target));
+    expect(asked[0]?.headers.get('x-forwarded-uri')).toBe(described);
+  });
+
+  it('behind a rewrite sets variables for later filters, and shares no verdict between hosts', () => {
+    const { run, asked } = setUp({ variables: { user: 'ada' }, cache: { key: 'all', durations: { any: '1m' } } });
+    const [ctx] = ['one.test', 'one.test', 'two.test'].map((host) => run(rewritten('/app/a', '/a', host)));
+    expect([(ctx?.variables as Variables | undefined)?.get('user'), asked.length]).toEqual(['ada', 2]);
   });
 
   it('sets variables before it redirects', () => {

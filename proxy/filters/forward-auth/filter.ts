@@ -19,6 +19,7 @@ import { unescapeBytes } from '#proxy/variables/bytes.ts';
 import { compileText } from '#proxy/variables/text.ts';
 import { type Variables, variablesOf } from '#proxy/variables/variables.ts';
 import { compileAuthRequest, depthOf } from './auth-request.ts';
+import { clientView } from './client-view.ts';
 import { Outcomes } from './outcomes.ts';
 import { forwardAuthSchema, type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
 import { VerdictCache } from './verdict-cache.ts';
@@ -37,6 +38,7 @@ class ForwardAuth implements FilterInstance {
   private readonly skipIf: Getter;
   private readonly outcomes: Outcomes;
   private readonly cache: VerdictCache | null;
+  private readonly afterRewrites: boolean;
   private readonly failureStatus: number;
   private readonly trouble: (error: unknown) => void;
 
@@ -47,13 +49,15 @@ class ForwardAuth implements FilterInstance {
     this.skipIf = compileText(spec.skipIf ?? '');
     this.outcomes = new Outcomes(spec, scope);
     this.cache = spec.cache === undefined ? null : new VerdictCache(spec.cache, scope);
+    this.afterRewrites = spec.afterRewrites === true;
     this.failureStatus = spec.failureStatus;
     this.trouble = scope.trouble(splitAuthUrl(spec.url)?.origin ?? '');
   }
 
   handle(ctx: RequestContext): HandleResult {
     if (ctx.request === null) return this.fail(ctx, 'there is no request to check in this namespace');
-    const variables = variablesOf(ctx, ctx.request);
+    const found = variablesOf(ctx, ctx.request);
+    const variables = this.afterRewrites ? found : clientView(found);
     const skip = this.skipIf(variables);
     if (skip !== '' && skip !== '0') return this.outcomes.admit(variables, null);
     if (depthOf(ctx.request.headers) >= maxDepth)

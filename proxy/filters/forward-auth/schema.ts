@@ -35,6 +35,9 @@ const spec = z.strictObject({
     .default([]),
   variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.').default({}),
   signIn: requiredText('URL, with variables, to which a 401 is redirected.', longestText).optional(),
+  afterRewrites: flag(
+    'Describes the URL after `rewriteTarget` and RequestAdaptors, instead of the one that the client asked for.',
+  ).optional(),
   relayRefusals: flag(
     'Sends 3xx and 4xx responses to the client. If false, only the statuses 401 and 403 are passed on, and others are failures.',
   ).default(true),

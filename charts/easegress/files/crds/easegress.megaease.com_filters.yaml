@@ -318,6 +318,9 @@ spec:
                   type: string
                   maxLength: 8192
                   description: URL, with variables, to which a 401 is redirected.
+                afterRewrites:
+                  type: boolean
+                  description: Describes the URL after `rewriteTarget` and RequestAdaptors, instead of the one that the client asked for.
                 relayRefusals:
                   type: boolean
                   description: Sends 3xx and 4xx responses to the client. If false, only the statuses 401 and 403 are passed on, and others are failures.
