@@ -34,7 +34,10 @@ export function decompressRequest(request: PipelineRequest): boolean {
 }
 
 export function decompressResponse(response: PipelineResponse): boolean {
-  return isGzip(response.headers) && transformResponse(response, createGunzip) && decoded(response.headers);
+  const length = response.body?.length ?? 0;
+  if (!isGzip(response.headers) || !transformResponse(response, createGunzip)) return false;
+  noteDecompressed(response, length);
+  return decoded(response.headers);
 }
 
 /** The fastest one. */

@@ -70,11 +70,9 @@ export interface YamlOptions {
 export function parseYaml(text: string, { asTexts = false, inserted = [] }: YamlOptions = {}): unknown {
   if (inserted.length > 0) spendMatches(text, piece, pieceBytes);
   const { text: source, free } = inserted.length === 0 ? { text, free: [] } : placeValues(text, inserted);
-  spendMatches(source, piece, pieceBytes);
-  spendMatches(source, emptyNode, 2 * nodeBytes);
   let documents: unknown[];
   try {
-    const events = parseEvents(source, { maxDepth: countingDepth });
+    const events = meteredEvents(source);
     if (free.length > 0) checkKeys(source, events, free);
     documents = constructFromEvents(events, { source, schema: asTexts ? texts : typed, maxAliases });
   } catch (error) {
@@ -83,6 +81,13 @@ export function parseYaml(text: string, { asTexts = false, inserted = [] }: Yaml
     throw new Fault(`invalid YAML${lineOf(error)}`);
   }
   return documents[0] ?? null;
+}
+
+/** The parser's events, within the limit of withMemory(). Throws LimitFault, or whatever the parser throws. */
+export function meteredEvents(source: string): Events {
+  spendMatches(source, piece, pieceBytes);
+  spendMatches(source, emptyNode, 2 * nodeBytes);
+  return parseEvents(source, { maxDepth: countingDepth });
 }
 
 function spendMatches(text: string, pattern: RegExp, bytes: number): void {

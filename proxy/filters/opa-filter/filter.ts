@@ -2,12 +2,16 @@
 
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
+import { maxBuiltBytes } from '#proxy/pipeline/built-memory.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
+import { withMemory } from '#proxy/template/limits.ts';
 import { inputReader } from './input.ts';
 import { loadPolicy, reasonOf } from './policy.ts';
 import { opaFilterSchema } from './schema.ts';
 import { validText } from './values.ts';
+
+const empty = Buffer.alloc(0);
 
 export const opaFilter = defineFilter({
   schema: opaFilterSchema,
@@ -25,7 +29,7 @@ export const opaFilter = defineFilter({
       return 'opaDenied';
     }
 
-    function judge(ctx: RequestContext, body: string): string {
+    function judge(ctx: RequestContext, body: Buffer): string {
       const { request } = ctx;
       if (request === null) {
         reject(ctx, nothing);
@@ -33,7 +37,8 @@ export const opaFilter = defineFilter({
       }
       let allowed: unknown;
       try {
-        allowed = policy(readInput(request, ctx, body));
+        const input = readInput(request, ctx, body.length === 0 ? '' : validText(body));
+        allowed = withMemory(maxBuiltBytes(new Map([[request, body]])), () => policy(input));
       } catch (error) {
         trouble(new Error(reasonOf(error), { cause: error }));
         return fail(ctx, 'the policy failed');
@@ -51,9 +56,9 @@ export const opaFilter = defineFilter({
 
     return {
       handle(ctx) {
-        if (!spec.readBody || ctx.request === null) return judge(ctx, '');
+        if (!spec.readBody || ctx.request === null) return judge(ctx, empty);
         return withRequestBody(ctx, (error, data) => {
-          if (error === null) return judge(ctx, validText(data));
+          if (error === null) return judge(ctx, data);
           reject(ctx, rejection(scope, error.status, error.message));
           return 'opaDenied';
         });

@@ -12,6 +12,7 @@ import { TestKit } from '#test/support/pipeline-kit.ts';
 import { fc } from '#test/support/property.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import { noteDecompressed } from '#proxy/pipeline/built-memory.ts';
 import { opaFilter } from './filter.ts';
 import { hostFunctions } from './functions.ts';
 import { loadPolicy } from './policy.ts';
@@ -331,5 +332,26 @@ seen := [r.path, r.raw_query, r.query, r.headers, r.body, sprintf("%d", [json.un
         body: new BufferBody(bytes(body)),
       }).result;
     expect([send(text), send('Jos\xc3\xa9')]).toEqual(['', 'opaDenied']);
+  });
+});
+
+describe.skipIf(reason !== '')(`a small compressed body${reason}`, () => {
+  const token = (claims: string): string => `e30.${Buffer.from(claims).toString('base64url')}.`;
+  it.each([
+    ['yaml.unmarshal', (count: number) => '- a\n'.repeat(count)],
+    ['io.jwt.decode', (count: number) => token(`{"a":[${'{},'.repeat(count)}1]}`)],
+  ])('cannot make %s build too many values', async (call, textOf) => {
+    const kit = new TestKit(opaFilter);
+    const reasons: unknown[] = [];
+    kit.warn = (fields) => reasons.push(fields['reason']);
+    kit.values['ConfigMap//policy/bundle'] = compiled(`allow if count(${call}(input.request.body)) > 0`);
+    const policy = { valueFrom: { configMapKeyRef: { name: 'policy', key: 'bundle' } } };
+    const bench = await FilterBench.prepared(opaFilter, { policy, readBody: true }, kit);
+    const results = [10, 400_000].map((count) => {
+      const body = new BufferBody(Buffer.from(textOf(count)));
+      return bench.send('/', { method: 'POST', body }, ({ request }) => request && noteDecompressed(request, 2000))
+        .result;
+    });
+    expect([results, reasons]).toEqual([['', 'opaDenied'], [expect.stringContaining('too many values for 48 MiB')]]);
   });
 });

@@ -3,9 +3,10 @@
 // Their cost is linear in the size of arguments and result, which the policy pays for in steps.
 
 import { createHmac, hash, timingSafeEqual } from 'node:crypto';
+import { jsonSize } from '#proxy/primitives/json-size.ts';
 import { bytesOfText, textOfBytes } from '#proxy/template/bytes.ts';
 import { sprintf } from '#proxy/template/format.ts';
-import { beginRun } from '#proxy/template/limits.ts';
+import { beginRun, spendMemory } from '#proxy/template/limits.ts';
 import { quote } from '#proxy/template/quote.ts';
 import { JsonNumber } from '#proxy/template/values.ts';
 import { queryBytes } from './input.ts';
@@ -42,6 +43,7 @@ function decodeQuery(text: string): string | undefined {
 }
 
 function isJson(text: string): boolean {
+  spendMemory(jsonSize(text));
   try {
     JSON.parse(text);
     return true;

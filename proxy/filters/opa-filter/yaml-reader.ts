@@ -1,13 +1,14 @@
 // `yaml.unmarshal`. OPA reads YAML 1.1 with Go's yaml.v2, in which `yes` is true and `010` is 8, and converts it to JSON. The
 // parser here is one for YAML 1.2, so this refuses the syntax on which the two differ.
 
-import { COLLECTION_STYLE, EVENT_ID, getScalarValue, parseEvents, SCALAR_STYLE, YAMLException } from 'js-yaml';
+import { COLLECTION_STYLE, EVENT_ID, getScalarValue, SCALAR_STYLE, YAMLException } from 'js-yaml';
 import { readInt } from '#proxy/template/constants.ts';
-import { maxDepth } from '#proxy/template/limits.ts';
+import { LimitFault } from '#proxy/template/errors.ts';
 import { JsonNumber } from '#proxy/template/values.ts';
+import { meteredEvents } from '#proxy/template/yaml.ts';
 import { Unsupported, type Value } from './values.ts';
 
-type Event = ReturnType<typeof parseEvents>[number];
+type Event = ReturnType<typeof meteredEvents>[number];
 type Scalar = Extract<Event, { valueStart: number }>;
 
 /** Characters that aliases may add to a document. */
@@ -29,8 +30,9 @@ export function readYaml(text: string): Value | undefined {
   if (unusual !== undefined) throw unsupported(unusual[1]);
   let events: Event[];
   try {
-    events = parseEvents(source, { maxDepth });
+    events = meteredEvents(source);
   } catch (error) {
+    if (error instanceof LimitFault) throw error;
     if (
       error instanceof YAMLException &&
       /^[^\s#]/.test(source) &&

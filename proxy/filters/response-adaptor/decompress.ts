@@ -2,6 +2,7 @@
 // handled. Larger bodies, and those of unknown length, are decompressed while they stream.
 
 import { BufferBody } from '#proxy/exchange/body.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
 import type { PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withResponseBody } from '#proxy/pipeline/later.ts';
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
@@ -17,12 +18,15 @@ export function decompress(ctx: RequestContext, response: PipelineResponse): Res
   return withResponseBody(ctx, (error, data) => {
     if (error !== null) return 'decompressFailed';
     if (!decompressResponse(response)) return '';
-    return withResponseBody(ctx, (fault) => {
-      if (fault === null) return '';
+    return withResponseBody(ctx, (fault, { length }) => {
+      if (fault === null && refusalToKeep(ctx, length) === null) {
+        keepBuilt(ctx, length);
+        return '';
+      }
       response.headers = headers;
       response.body = new BufferBody(data);
-      if (fault.code !== 'UpstreamTooLarge') return 'decompressFailed';
-      // Too large to buffer, so it streams.
+      if (fault !== null && fault.code !== 'UpstreamTooLarge') return 'decompressFailed';
+      // Too large to buffer, or memory is short, so it streams.
       decompressResponse(response);
       return '';
     });

@@ -1,9 +1,10 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { FilterBench, type FilterRun } from '#test/support/filter-run.ts';
 import { BufferBody, readWhole } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
+import { keptBytes, memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
 import { responseAdaptor } from './filter.ts';
 
@@ -125,6 +126,19 @@ describe('ResponseAdaptor decompresses', () => {
     const fields = { 'Content-Encoding': 'br, gzip' };
     const message = run({ decompress: 'gzip' }, { fields });
     expect([message.result, message.text, fieldsOf(message)]).toEqual(['', 'abc', fields]);
+  });
+
+  it('into the memory for clients, and while it streams if that is used up', async () => {
+    const plain = Buffer.alloc(100_000, 'a');
+    const send = () => ended(run({ decompress: 'gzip' }, { body: gzipSync(plain), fields: gzipped }));
+    const [before, { limit }] = [keptBytes(), memoryBudget];
+    onTestFinished(() => void (memoryBudget.limit = limit));
+    memoryBudget.limit = before + 50_000;
+    const [first, second] = [await send(), await send()];
+    expect([keptBytes() - before, second.result, second.response?.body?.length]).toEqual([plain.length, '', -1]);
+    expect((await bodyOf(second)).equals(plain)).toBe(true);
+    first.ctx.runDoneHooks();
+    expect(keptBytes()).toBe(before);
   });
 
   it('what is too large to be kept, while it streams', async () => {
