@@ -15,6 +15,7 @@ const codes: ReadonlySet<Diagnostic['code']> = new Set([
   'FilterRefusesTooLate',
   'PipelineNeverResponds',
   'LimitNeverApplies',
+  'AddressListBypassed',
 ]);
 
 export function jointWarnings(

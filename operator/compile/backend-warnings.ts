@@ -80,22 +80,37 @@ export function withoutResponse(read: Reader, name: string, { object, path }: Pl
 /** Further ones appear when these are corrected. */
 const maxFindings = 32;
 
-/** Comparisons of paths with selectors for one server. Limits beyond that are not checked. */
+/** Comparisons of paths with selectors for one object. Limits beyond that are not checked. */
 const maxComparisons = 2_000_000;
 
 export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Origin): Diagnostic[] {
   const { namespace } = object;
   const global = spec.globalFilter === '' ? [] : read.get(traitsCell, `GlobalFilter/${namespace}/${spec.globalFilter}`);
   const found: Diagnostic[] = [];
-  let left = maxComparisons;
-  for (const [name, { at, paths }] of usesOf(spec)) {
+  const uses = usesOf(spec);
+  for (const [name, { at }] of global.some(({ responds }) => responds) ? [] : uses) {
     if (found.length >= maxFindings) break;
-    if (!global.some(({ responds }) => responds)) found.push(...withoutResponse(read, name, { object, path: at }));
-    if (!global.every((side) => side.keepsPath)) continue;
+    found.push(...withoutResponse(read, name, { object, path: at }));
+  }
+  if (!global.every((side) => side.keepsPath)) return found;
+  const route = { object, isRadix: spec.routerKind === 'RadixTree', rewrite: 'rewriteTarget' };
+  return [...found, ...idleLimits(read, uses, route)].slice(0, maxFindings);
+}
+
+/** `uses` is by name of the pipeline. `rewrite` is what this kind of object calls a change of the path. */
+export function idleLimits(
+  read: Reader,
+  uses: ReadonlyMap<string, Use>,
+  { object, isRadix, rewrite }: { readonly object: Origin; readonly isRadix: boolean; readonly rewrite: string },
+): Diagnostic[] {
+  const { namespace } = object;
+  const found: Diagnostic[] = [];
+  let left = maxComparisons;
+  for (const [name, { at, paths }] of uses) {
+    if (found.length >= maxFindings) break;
     for (const { title, selectors } of read.get(traitsCell, `Pipeline/${namespace}/${name}`)[0]?.limits ?? []) {
-      const isRadix = spec.routerKind === 'RadixTree';
       if (paths.some((path) => (left -= selectors.length) < 0 || mayApply(selectors, path, isRadix))) continue;
-      const rewritten = paths.some(({ rewriteTarget }) => rewriteTarget !== '') ? ' after `rewriteTarget`' : '';
+      const rewritten = paths.some(({ rewriteTarget }) => rewriteTarget !== '') ? ` after \`${rewrite}\`` : '';
       const example = JSON.stringify(selectors[0]?.text.start.slice(0, 80));
       const message = `${title} of Pipeline ${namespace}/${name} limits nothing here, because its \`urls\`, such as ${example}, do not match the paths and methods of its routes${rewritten}; correct \`urls\``;
       found.push(diagnostic('LimitNeverApplies', object, at, message));
@@ -104,10 +119,17 @@ export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Orig
   return found;
 }
 
-interface Use {
+export function pipelineKeepsPath(read: Reader, namespace: string, name: string): boolean {
+  return read.get(traitsCell, `Pipeline/${namespace}/${name}`)[0]?.keepsPath === true;
+}
+
+/** Requests that a route passes to a pipeline. */
+export type Passed = Pick<PathSpec, 'path' | 'pathPrefix' | 'pathRegexp' | 'rewriteTarget' | 'methods'>;
+
+export interface Use {
   /** The first field that names the pipeline. */
   readonly at: string;
-  readonly paths: PathSpec[];
+  readonly paths: Passed[];
 }
 
 const usesBySpec = new WeakMap<HttpServerSpec, ReadonlyMap<string, Use>>();
@@ -128,7 +150,7 @@ function usesOf(spec: HttpServerSpec): ReadonlyMap<string, Use> {
   });
 }
 
-function mayApply(selectors: readonly Selector[], path: PathSpec, isRadix: boolean): boolean {
+function mayApply(selectors: readonly Selector[], path: Passed, isRadix: boolean): boolean {
   const texts = passedOn(path, isRadix);
   return selectors.some(
     ({ methods, text }) =>
@@ -139,7 +161,7 @@ function mayApply(selectors: readonly Selector[], path: PathSpec, isRadix: boole
 }
 
 /** The paths that the pipeline can get from this route. */
-function passedOn(path: PathSpec, isRadix: boolean): PathText[] {
+function passedOn(path: Passed, isRadix: boolean): PathText[] {
   const { rewriteTarget, pathRegexp, methods } = path;
   if (rewriteTarget === '') {
     // Only CONNECT and `OPTIONS *` have no leading slash.
@@ -154,7 +176,7 @@ function passedOn(path: PathSpec, isRadix: boolean): PathText[] {
 }
 
 /** If the route turns `/api/` into `/`, a limit on `/api/login` is meant for the client's path, not `/api/api/login`. */
-function namesReplacedPrefix({ start }: PathText, { pathPrefix, rewriteTarget }: PathSpec): boolean {
+function namesReplacedPrefix({ start }: PathText, { pathPrefix, rewriteTarget }: Passed): boolean {
   const replaced = pathPrefix.replace(/\/?$/, '/');
   const isBelow = (text: string): boolean => `${text}/`.startsWith(replaced);
   return rewriteTarget !== '' && replaced !== '/' && isBelow(start) && !isBelow(rewriteTarget);

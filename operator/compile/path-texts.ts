@@ -12,7 +12,10 @@ export interface PathText {
 }
 
 /** A path matches a request that any of its texts matches. */
-export function textsOf({ path, pathPrefix, pathRegexp }: PathSpec, isRadix: boolean): PathText[] {
+export function textsOf(
+  { path, pathPrefix, pathRegexp }: Pick<PathSpec, 'path' | 'pathPrefix' | 'pathRegexp'>,
+  isRadix: boolean,
+): PathText[] {
   if (isRadix) return path === '' ? [] : [radixText(path)];
   const texts: PathText[] = [];
   if (path !== '') texts.push(plainText('exact', path));

@@ -35,6 +35,8 @@ const limiter = (urls: Spec[], policy: Spec = { limitRefreshPeriod: '1s' }): Spe
 const catalogue: Record<string, Spec> = {
   proxy,
   backup: proxy,
+  elsewhere: { kind: 'Proxy', pools: [{ servers: [{ url: 'http://b.test' }] }] },
+  service: { kind: 'Proxy', pools: [{ service: { name: 's', port: 80 } }] },
   key,
   shared: { filterRef: { name: 'key' } },
   mock: { kind: 'Mock', rules: [{ match: {}, code: 200 }] },
@@ -128,20 +130,49 @@ describe('the backend of a route', () => {
     expect(warnings(server([{ paths: [{ backend: 'a' }] }], { globalFilter: 'g' }), guards, global)).toEqual([]);
   });
 
-  it('must respond for an HTTPRoute, but a filter of the route need not', () => {
-    const ref = (name: string): string => `{ group: easegress.megaease.com, kind: Pipeline, name: ${name} }`;
+  const ref = (name: string): Spec => ({ group: 'easegress.megaease.com', kind: 'Pipeline', name });
+  const extension = (name: string): Spec => ({ type: 'ExtensionRef', extensionRef: ref(name) });
+  const to = (value: string, name: string, ...filters: Spec[]): Spec => ({
+    matches: [{ path: { value } }],
+    filters,
+    backendRefs: [ref(name)],
+  });
+  const httpRoute = (...rules: Spec[]): RawObject[] => {
     const head = 'apiVersion: gateway.networking.k8s.io/v1';
-    const objects = objectsFromYaml(
+    return objectsFromYaml(
       [
         `{ ${head}, kind: GatewayClass, metadata: { name: c }, spec: { controllerName: megaease.com/ingress-controller } }`,
         `{ ${head}, kind: Gateway, metadata: { name: g }, spec: { gatewayClassName: c, listeners: [{ name: l, port: 80, protocol: HTTP }] } }`,
-        `{ ${head}, kind: HTTPRoute, metadata: { name: r }, spec: { parentRefs: [{ name: g }], rules: [
-          { matches: [{ path: { value: /a } }], backendRefs: [${ref('guards')}] },
-          { filters: [{ type: ExtensionRef, extensionRef: ${ref('guards')} }], backendRefs: [${ref('a')}] }] } }`,
+        `{ ${head}, kind: HTTPRoute, metadata: { name: r }, spec: { parentRefs: [{ name: g }], rules: ${JSON.stringify(rules)} } }`,
       ].join('\n---\n'),
     );
+  };
+
+  it('must respond for an HTTPRoute, but a filter of the route need not', () => {
+    const objects = httpRoute(to('/a', 'guards'), to('/', 'a', extension('guards')));
     const pipelines = [object('Pipeline', 'guards', flowOf('key')), object('Pipeline', 'a', flowOf('proxy'))];
     expect(warnings(...objects, ...pipelines)).toEqual(['PipelineNeverResponds rules[0].backendRefs[0].name']);
+  });
+
+  const rewrite = (path: Spec): Spec => ({ type: 'URLRewrite', urlRewrite: { path } });
+  const prefix = (replacePrefixMatch: string): Spec => rewrite({ type: 'ReplacePrefixMatch', replacePrefixMatch });
+  const full = (replaceFullPath: string): Spec => rewrite({ type: 'ReplaceFullPath', replaceFullPath });
+  it.each<[string, Spec[], string[]]>([
+    ['another path', [to('/api', 'limited')], ['backendRefs[0]']],
+    ['another path and its own', [to('/api', 'limited'), to('/login/', 'limited')], []],
+    ['a rewrite away from it', [to('/login', 'limited', prefix('/v2'))], ['backendRefs[0]']],
+    ['a removed prefix that it names', [to('/login', 'limited', prefix('/'))], ['backendRefs[0]']],
+    ['a rewrite to it', [to('/api', 'limited', prefix('/')), to('/b', 'a', full('/login'), extension('limit'))], []],
+    ['a filter on another path', [to('/api', 'a', extension('limit'))], ['filters[0].extensionRef']],
+    ['a filter before a rewrite', [to('/login', 'a', extension('limit'), full('/b'))], []],
+    ['a filter after a rewrite', [to('/login', 'a', full('/b'), extension('limit'))], ['filters[1].extensionRef']],
+    ['a filter that changes the path', [to('/api', 'limited', extension('move'))], []],
+  ])('has a limit on /login behind an HTTPRoute with %s', (_, rules, places) => {
+    const flows = { a: 'proxy', limited: 'limit proxy', limit: 'limit', move: 'move' };
+    const pipelines = Object.entries(flows).map(([name, names]) => object('Pipeline', name, flowOf(names)));
+    expect(warnings(...httpRoute(...rules), ...pipelines)).toEqual(
+      places.map((place) => `LimitNeverApplies rules[0].${place}.name`),
+    );
   });
 
   it.each<[boolean, Spec, Spec[]]>([
@@ -201,7 +232,7 @@ describe('the order of paths', () => {
   const ops = { pathPrefix: '/ops', ipFilter };
   const all = { pathPrefix: '/' };
   const bypassed = ['AddressListBypassed rules[0].paths[0].ipFilter'];
-  const pipelines = ['a', 'b'].map((name) => object('Pipeline', name, flowOf('proxy')));
+  const pipelines = [object('Pipeline', 'a', flowOf('proxy')), object('Pipeline', 'b', flowOf('elsewhere'))];
   const rule = (paths: Spec[], more: Spec = {}): Spec => ({
     paths: paths.map((path) => ({ backend: 'a', ...path })),
     ...more,
@@ -220,6 +251,14 @@ describe('the order of paths', () => {
       [rule([{ path: '/a' }, all], { host: 'ops.a.test', ipFilter }), rule([all], { host: '*.a.test' })],
       ['AddressListBypassed rules[0].ipFilter'],
     ],
+    [
+      'the list of a rule before another rule for its host',
+      [
+        rule([{ path: '/a' }, all], { host: 'a.test', ipFilter }),
+        rule([{ backend: undefined, backendPool: proxy.pools[0] }], { host: 'a.test' }),
+      ],
+      ['AddressListBypassed rules[0].ipFilter'],
+    ],
     ['a list before another backend', [rule([ops, { ...all, backend: 'b' }])], []],
     ['a list whose refused clients are caught', [rule([ops, { pathPrefix: '/ops', backend: 'b' }, all])], []],
     ['a list with an exception', [rule([ops, { pathPrefix: '/ops/health' }, { ...all, methods: ['GET'] }])], []],
@@ -236,6 +275,29 @@ describe('the order of paths', () => {
     ['a path after one with a condition', [rule([{ ...all, headers: [{ key: 'A', values: ['a'] }] }, ops])], []],
   ])('with %s', (_, rules, expected) => {
     expect(warnings(server(rules), ...pipelines)).toEqual(expected);
+  });
+
+  it.each<[string, string, string[]]>([
+    ['proxy', 'proxy', bypassed],
+    ['service', 'service', bypassed],
+    ['key proxy', 'shared header proxy', bypassed],
+    ['proxy', 'key proxy', []],
+    ['proxy', 'move proxy', []],
+    ['header proxy', 'proxy', []],
+    ['service', 'proxy', []],
+    ['mock', 'mock', []],
+  ])('with a list for the filters %j before another pipeline with %j', (listed, open, expected) => {
+    const service = objectsFromYaml(
+      '{ apiVersion: v1, kind: Service, metadata: { name: s }, spec: { ports: [{ port: 80 }] } }',
+    );
+    const both = [object('Pipeline', 'a', flowOf(listed)), object('Pipeline', 'b', flowOf(open))];
+    const found = warnings(
+      server([rule([ops, { ...all, backend: 'b' }])]),
+      ...both,
+      ...service,
+      object('Filter', 'key', key),
+    );
+    expect(found.filter((each) => each.startsWith('AddressList'))).toEqual(expected);
   });
 
   it('is checked again after an edit of another rule', () => {

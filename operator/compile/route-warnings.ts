@@ -1,5 +1,5 @@
 // Warns about the order of an HTTPServer's paths: those that earlier ones hide, and address lists whose refused clients
-// reach the same backend by another path. It only depends on the server's own spec.
+// reach the same backend by another path. What is cached only depends on the server's own spec.
 
 import { getOrInsert } from '#proxy/primitives/get-or-insert.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
@@ -25,28 +25,47 @@ const maxFindings = 32;
 const stepsPerRule = 10_000;
 const stepsPerPath = 50;
 
+interface Suspicion extends Finding {
+  /** It only holds if the different backends of these paths lead to the same servers. */
+  readonly between?: readonly [open: PathSpec, listed: PathSpec];
+}
+
 interface Checked {
   readonly isRadix: boolean;
   /** The rules that it was compared with, by group. */
   readonly peers: readonly (readonly RuleSpec[])[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Suspicion[];
 }
 
-const findingsBySpec = new WeakMap<HttpServerSpec, readonly Finding[]>();
+const findingsBySpec = new WeakMap<HttpServerSpec, readonly Suspicion[]>();
 const checkedRules = new WeakMap<RuleSpec, Checked>();
 
-export function routeWarnings(spec: HttpServerSpec): readonly Finding[] {
+export function routeWarnings(
+  spec: HttpServerSpec,
+  sameServers: (open: PathSpec, listed: PathSpec) => boolean,
+): Finding[] {
+  const found: Finding[] = [];
+  for (const suspicion of suspicionsOf(spec)) {
+    if (found.length === maxFindings) break;
+    const { code, path, message, between } = suspicion;
+    if (code === found.at(-1)?.code && sameValue(path, found.at(-1)?.path)) continue;
+    if (between === undefined || sameServers(...between)) found.push({ code, path, message });
+  }
+  return found;
+}
+
+function suspicionsOf(spec: HttpServerSpec): readonly Suspicion[] {
   const { rules, routerKind } = spec;
   if (rules.length < 2 && (rules[0]?.paths.length ?? 0) < 2) return [];
   return getOrInsert(findingsBySpec, spec, () => {
     const isRadix = routerKind === 'RadixTree';
     const index = new RouteIndex(rules, isRadix);
-    return rules.flatMap((rule) => ofRule(rule, index.groupsOf(rule), isRadix)).slice(0, maxFindings);
+    return rules.flatMap((rule) => ofRule(rule, index.groupsOf(rule), isRadix));
   });
 }
 
 /** After an edit, only the rules that share hosts with a changed one are checked again. */
-function ofRule(rule: RuleSpec, hosts: Search['hosts'], isRadix: boolean): readonly Finding[] {
+function ofRule(rule: RuleSpec, hosts: Search['hosts'], isRadix: boolean): readonly Suspicion[] {
   const peers = [...new Set(hosts.flat())].map(({ rules }) => rules);
   const known = checkedRules.get(rule);
   if (known?.isRadix === isRadix && samePeers(known.peers, peers)) return known.findings;
@@ -54,12 +73,11 @@ function ofRule(rule: RuleSpec, hosts: Search['hosts'], isRadix: boolean): reado
   const search = { isRadix, hosts, steps: stepsPerRule + stepsPerPath * routes.length };
   const hiders = routes.map((route) => hiderOf(route, search));
   const reached = routes.filter((_, at) => hiders[at] === null);
-  const found = [
+  const findings = [
     ...hidden(rule, routes, hiders),
     ...bypassed(reached, search, 'rule'),
     ...bypassed(reached, search, 'path'),
   ];
-  const findings = found.slice(0, maxFindings);
   checkedRules.set(rule, { isRadix, peers, findings });
   return findings;
 }
@@ -118,18 +136,20 @@ function firstBefore(route: Route, lists: readonly (readonly Route[])[], method:
   return null;
 }
 
-function* bypassed(routes: readonly Route[], search: Search, level: 'rule' | 'path'): Generator<Finding> {
+function* bypassed(routes: readonly Route[], search: Search, level: 'rule' | 'path'): Generator<Suspicion> {
   for (const route of routes) {
     if (search.steps < 0) return;
     if (!restricts(route[level].ipFilter)) continue;
     const takers = search.hosts.flatMap((groups) =>
       route.texts.map((text) => nextTaker(route, { groups, text, level }, search)),
     );
-    const open = takers.find((other) => other !== undefined && servesAlike(other.path, route.path));
-    if (open === undefined) continue;
-    const message = `clients that this \`ipFilter\` refuses go on to ${titleOf(open)}, which has the same backend; add a path for the same requests right after this ${level}, whose pipeline answers 403`;
-    yield { code: 'AddressListBypassed', path: [...placeOf(route, level), 'ipFilter'], message };
-    if (level === 'rule') return;
+    for (const open of new Set(takers)) {
+      if (open === undefined || !servesAlike(open.path, route.path)) continue;
+      const isSame = backendFields.every((field) => sameValue(open.path[field], route.path[field]));
+      const message = `clients that this \`ipFilter\` refuses go on to ${titleOf(open)}, which ${isSame ? 'has the same backend' : 'leads to the same servers'}; add a path for the same requests right after this ${level}, whose pipeline answers 403`;
+      const finding = { code: 'AddressListBypassed', path: [...placeOf(route, level), 'ipFilter'], message } as const;
+      yield isSame ? finding : { ...finding, between: [open.path, route.path] };
+    }
   }
 }
 
@@ -171,11 +191,13 @@ function nextTaker(route: Route, refusal: Refusal, search: Search): Route | unde
     .find(() => search.steps >= 0);
 }
 
+const backendFields = ['backend', 'backendPool', 'meshService', 'mqttProxy'] as const;
+
 /** If the paths treat requests differently, the list selects a treatment, and that is an effect. */
 function servesAlike(open: PathSpec, listed: PathSpec): boolean {
-  const fields = ['backend', 'backendPool', 'meshService', 'mqttProxy', 'setHeaders', 'clientMaxBodySize'] as const;
+  const fields = ['setHeaders', 'clientMaxBodySize', 'accessLog'] as const;
   return (
-    [...fields, 'accessLog' as const].every((field) => sameValue(open[field], listed[field])) &&
+    fields.every((field) => sameValue(open[field], listed[field])) &&
     (open.rewriteTarget === '' || open.rewriteTarget === listed.rewriteTarget)
   );
 }

@@ -28,6 +28,7 @@ import {
 } from './pipelines.ts';
 import type { CompiledUnit } from './result.ts';
 import { routeWarnings } from './route-warnings.ts';
+import { reachesSameServers } from './same-servers.ts';
 import { lostHosts } from './tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { tenantsFormat, withTenantsFormat } from './tenancy/log-formats.ts';
@@ -47,7 +48,10 @@ export const serverCell: CellKind<Output> = {
     const found = [...diagnostics, ...attached.diagnostics, ...inlineKeys(read, parsed)];
     const { origin } = parsed.source;
     const ineffective = [
-      ...toDiagnostics(origin, routeWarnings(object.spec)),
+      ...toDiagnostics(
+        origin,
+        routeWarnings(object.spec, (open, listed) => reachesSameServers(read, origin.namespace, open, listed)),
+      ),
       ...backendWarnings(read, object.spec, origin),
     ];
     if (attached.listener === null) return { units: [], diagnostics: [...found, ...ineffective] };

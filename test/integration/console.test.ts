@@ -59,7 +59,7 @@ beforeAll(async () => {
     object('HTTPServer', 'tls', { address: '127.0.0.1', port: await reservePort(), ...inline(pair), rules: [] }),
     proxying('echo', echoPort),
     proxying('down', await reservePort()),
-    pipeline('guarded', filters, { flow }),
+    pipeline('guarded', [...filters, { ...filters[0], name: 'forgotten' }], { flow }),
     pipeline('idle', [
       {
         name: 'mock',
@@ -142,7 +142,7 @@ describe('configuration', () => {
     expect(findings).toMatchObject([{ code: 'PipelineNotFound', remedy: expect.stringMatching(/\w/) }]);
     expect(uses.map(({ name }) => name).toSorted()).toEqual(['down', 'echo', 'guarded', 'idle']);
     expect(await client.get('/api/overview')).toMatchObject({
-      objects: { error: 1, warning: 1, ok: 4 },
+      objects: { error: 1, warning: 2, ok: 3 },
       routes: 35,
       proxies: 1,
       expiringCertificates: 1,
@@ -163,6 +163,17 @@ describe('configuration', () => {
     expect(detail).toMatchObject({ usedBy: [{ name: 'web' }], routes: { rows: [{ path: '/guarded*' }] } });
     expect(detail.manifest).toContain('algorithm: HS256');
     expect(JSON.stringify(detail)).not.toContain(secret);
+  });
+
+  it('shows a protection that has no effect', async () => {
+    const { findings } = await client.get('/api/object', { kind: 'Pipeline', namespace: 'default', name: 'guarded' });
+    expect(findings).toContainEqual(
+      expect.objectContaining({
+        code: 'FilterNeverRuns',
+        message: expect.stringContaining('forgotten'),
+        remedy: expect.stringContaining('`flow`'),
+      }),
+    );
   });
 
   it('searches routes by all words, in any letter case', async () => {

@@ -18,6 +18,7 @@ import type { Parsed } from '../inputs.ts';
 import type { CompiledUnit } from '../result.ts';
 import { type Backend, backendOf, type BackendReference, sharesOf } from './backends.ts';
 import { faultOf, type FilterFault, type FilterStep, prefixOf, type PublicListener, stepsOf } from './filter-steps.ts';
+import { limitWarnings } from './limit-warnings.ts';
 import { limitsOf, statedLimits } from './rule-limits.ts';
 import { type PipelinePlan, RulePipelines } from './rule-pipelines.ts';
 
@@ -76,6 +77,9 @@ export class RuleActions {
     this.source = route.source;
     this.rules = route.object?.spec.rules ?? [];
     this.pipelines = new RulePipelines(read, route.source);
+    if (parent === undefined && route.source.origin.kind === 'HTTPRoute') {
+      this.findings.push(...limitWarnings(read, this.rules as readonly HttpRule[], route.source.origin));
+    }
   }
 
   get units(): readonly CompiledUnit[] {

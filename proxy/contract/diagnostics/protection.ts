@@ -35,14 +35,14 @@ export const protectionDiagnostics = {
   LimitNeverApplies: {
     severity: 'warning',
     title: 'Rate limit matches no request of its routes',
-    cause: 'No entry of `urls` matches the paths and methods that the server sends to the pipeline.',
-    remedy: 'Correct `urls`. The limit sees the path after `rewriteTarget`.',
+    cause: 'No entry of `urls` matches the paths and methods that the HTTPServer or HTTPRoute sends to the pipeline.',
+    remedy: 'Correct `urls`. The limit sees the path after `rewriteTarget` or an earlier `URLRewrite`.',
   },
   AddressListBypassed: {
     severity: 'warning',
     title: 'Refused addresses reach the backend anyway',
     cause:
-      'A client that the `ipFilter` of a rule or path refuses is tried on the other paths, and one of them takes it to the same backend.',
+      'A client that the `ipFilter` of a rule or path refuses is tried on the other paths, and one of them takes it to the same backend or the same servers.',
     remedy:
       'Add a path with the same conditions right after it, whose pipeline answers 403. Or give the other path the same `ipFilter`.',
   },
