@@ -36,6 +36,10 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     rooms: ['operator/sources/yaml-reasons.ts', 'operator/resources', ...contract],
     packages: ['js-yaml'],
   },
+  'operator/sources/field-lines.ts': {
+    rooms: ['operator/sources/yaml.ts', 'operator/resources'],
+    packages: ['js-yaml'],
+  },
   'operator/sources/watch-metrics.ts': { rooms: ['operator/sources', 'operator/kubernetes', 'proxy/process'] },
   'operator/store': { rooms: ['operator/resources', 'operator/sources/object-event.ts', ...contract] },
   'operator/compile': {
@@ -50,7 +54,15 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     packages: ['zod'],
     pure: true,
   },
-  'operator/status': { rooms: ['operator/resources', 'operator/store', 'operator/compile/result.ts', ...contract] },
+  'operator/status': {
+    rooms: [
+      'operator/resources',
+      'operator/sources/field-lines.ts',
+      'operator/store',
+      'operator/compile/result.ts',
+      ...contract,
+    ],
+  },
   // The status of the Gateway API's kinds, from the facts of compile.
   'operator/status/gateway': {
     rooms: [

@@ -1,6 +1,7 @@
 // The routes /objects and /status/objects, and /conditions, which Easegress does not have.
 
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { locationOf } from '#operator/sources/field-lines.ts';
 import type { StatusTable } from '#operator/status/status.ts';
 import { shownForm } from './forms.ts';
 import { isTrue, named, save, selected, sentIn, type ObjectKit } from './objects.ts';
@@ -17,7 +18,13 @@ export function objectRoutes(kit: ObjectRouteKit): Route[] {
   const conditionsOf = (object: RawObject): unknown => {
     const { kind, namespace, name, location } = object;
     const { conditions = [], diagnostics = [] } = statuses.all.get(keyOf(object)) ?? {};
-    const findings = diagnostics.map(({ severity, code, path, message }) => ({ severity, code, path, message }));
+    const findings = diagnostics.map(({ severity, code, path, message }) => ({
+      severity,
+      code,
+      path,
+      message,
+      location: locationOf(object, path),
+    }));
     return { kind, namespace, name, location, conditions, findings };
   };
   return [

@@ -91,7 +91,7 @@ describe('easegress validate', () => {
     const { code, out } = await run('validate', ['-f', '-'], `${pipeline}---\n${filter}`);
     const [difference, unchanged, counts] = out.split('\n');
     expect(code).toBe(0);
-    expect(difference).toMatch(/^note: -:5: HTTPServer default\/b: spec\.ipFilter: .*; .* in `trustedPeers`$/);
+    expect(difference).toMatch(/^note: -:8: HTTPServer default\/b: spec\.ipFilter: .*; .* in `trustedPeers`$/);
     expect(unchanged).toBe('note: these objects of Easegress need no change: Pipeline default/a');
     expect(counts).toBe('2 objects, 0 errors, 0 warnings');
   });
@@ -130,8 +130,9 @@ describe('easegress validate', () => {
     await writeFile(join(folder, 'pipeline.yaml'), 'kind: Pipeline\nname: users\nfilters: [{ name: p, kind: Nope }]\n');
     const server = 'kind: HTTPServer\nname: a\nport: 80\nrules: [{ paths: [{ backend: users }] }]\n';
     const { out } = await run('validate', ['-f', folder, '--files=-'], server);
-    expect(out).toContain(`error: ${join(folder, 'pipeline.yaml')}:1: Pipeline default/users: spec.filters[0].kind`);
-    expect(out).toContain('error: -:1: HTTPServer default/a: spec.rules[0].paths[0].backend: Pipeline default/users');
+    expect(out).toContain(`error: ${join(folder, 'pipeline.yaml')}:3: Pipeline default/users: spec.filters[0].kind`);
+    expect(out).toContain('error: -:4: HTTPServer default/a: spec.rules[0].paths[0].backend: Pipeline default/users');
+    expect(out.match(/\[\w+\]$/gm), 'the cause comes first').toEqual(['[UnknownFilterKind]', '[PipelineInvalid]']);
   });
 
   it.each([
@@ -319,9 +320,9 @@ describe('what is too large to be sent to a proxy', () => {
     const { code, out } = await run('validate', ['-f', '-', '-o', 'json'], large);
     const { findings } = JSON.parse(out) as { findings: { code: string; path: string; object: { name: string } }[] };
     expect(findings.map((one) => `${one.object.name}: ${one.code} ${one.path}`)).toEqual([
-      'web: PipelineInvalid spec.rules[0].paths[0].backend',
-      'big: InvalidField spec.filters[0]',
       's: BuildFailed ',
+      'big: InvalidField spec.filters[0]',
+      'web: PipelineInvalid spec.rules[0].paths[0].backend',
     ]);
     expect(code).toBe(1);
   });
@@ -329,7 +330,7 @@ describe('what is too large to be sent to a proxy', () => {
   it("answers 503 in explain, as it does when it is served, beside the pipeline's own finding", async () => {
     const { out } = await run('explain', ['a.test:8080/', '-f', '-', '-o', 'json'], large);
     expect(JSON.parse(out)).toMatchObject({
-      answers: [{ status: 503, findings: [{ code: 'PipelineInvalid' }, { code: 'InvalidField' }] }],
+      answers: [{ status: 503, findings: [{ code: 'InvalidField' }, { code: 'PipelineInvalid' }] }],
     });
   });
 });
@@ -389,7 +390,7 @@ describe('easegress explain', () => {
       [
         'objects that name the host',
         '  HTTPServer default/spelt: not served here: `className` is "easegres"; set `className: easegress` to have it served here',
-        '  error: -:12: HTTPServer default/wrong: spec.port: `port` is 99999; expected a whole number from 0 to 65535 [InvalidField]',
+        '  error: -:14: HTTPServer default/wrong: spec.port: `port` is 99999; expected a whole number from 0 to 65535 [InvalidField]',
         '  Ingress default/theirs: not served here: IngressClass nginx belongs to the controller "k8s.io/ingress-nginx"; set `ingressClassName: easegress` to have it served here',
         '  Ingress default/wild: not served here: the annotation kubernetes.io/ingress.class says "traefik"; set `ingressClassName: easegress` to have it served here',
       ].join('\n'),

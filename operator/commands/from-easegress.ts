@@ -3,6 +3,7 @@
 
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { type Difference, unlikeEasegress } from '#operator/resources/unlike-easegress.ts';
+import { locationOf } from '#operator/sources/field-lines.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { placeOf } from './print.ts';
 import type { Input } from './read-input.ts';
@@ -16,14 +17,14 @@ export interface FromEasegress {
 export function fromEasegress({ objects, judged }: Input, findings: readonly PlacedFinding[]): FromEasegress {
   const found = new Set(findings.map(({ object }) => keyOf(object)));
   const brought = objects.flatMap((raw) => {
-    const { kind, namespace, name, location, imported } = raw;
+    const { kind, namespace, name, imported } = raw;
     if (!imported || !judged.has(keyOf(raw))) return [];
-    return [{ object: { kind, namespace, name }, location, differences: unlikeEasegress(raw) }];
+    return [{ object: { kind, namespace, name }, raw, differences: unlikeEasegress(raw) }];
   });
   const unchanged = brought.filter(({ object, differences }) => differences.length === 0 && !found.has(keyOf(object)));
   return {
-    differences: brought.flatMap(({ object, location, differences }) =>
-      differences.map((difference) => ({ object, location, ...difference })),
+    differences: brought.flatMap(({ object, raw, differences }) =>
+      differences.map((difference) => ({ object, location: locationOf(raw, difference.path), ...difference })),
     ),
     // Where all is well the counts say so.
     unchanged: unchanged.length === brought.length ? [] : unchanged.map(({ object }) => object),

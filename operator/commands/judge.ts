@@ -3,7 +3,9 @@
 
 import { createCompiler } from '#operator/compile/compile.ts';
 import { type CompiledUnit, unsendable } from '#operator/compile/result.ts';
+import { causesFirst } from '#operator/resources/finding.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { locationOf } from '#operator/sources/field-lines.ts';
 import { createStatusTable, type ObjectStatus } from '#operator/status/status.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
@@ -14,7 +16,7 @@ export interface Judgement {
   readonly units: ReadonlyMap<string, CompiledUnit>;
   /** Statuses by object key, for the kinds that have one. */
   readonly statuses: ReadonlyMap<string, ObjectStatus>;
-  /** Findings for the requested objects, by object. */
+  /** Findings for the requested objects, by object and with causes first. */
   readonly findings: readonly PlacedFinding[];
 }
 
@@ -26,14 +28,14 @@ export function judge(input: Input, now: () => number): Judgement {
   table.update({ objects: changes, delta });
   const findings: PlacedFinding[] = [...input.places];
   const unsent = Map.groupBy(unsendableOf(compiler.units().values()), ({ object }) => keyOf(object));
-  for (const object of input.objects) {
+  for (const object of input.objects.toSorted(causesFirst)) {
     const key = keyOf(object);
     if (!input.judged.has(key)) continue;
     // Time-dependent findings come from the status. Kinds without one have only compile's findings.
     const found = table.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
     addAll(
       findings,
-      [...found, ...(unsent.get(key) ?? [])].map((one) => ({ ...one, location: object.location })),
+      [...found, ...(unsent.get(key) ?? [])].map((one) => ({ ...one, location: locationOf(object, one.path) })),
     );
   }
   return { units: compiler.units(), statuses: table.all, findings };

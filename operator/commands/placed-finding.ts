@@ -1,4 +1,4 @@
-// A finding with the place in a file where its object stands.
+// A finding with the place in a file where its field is written.
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 

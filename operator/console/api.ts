@@ -113,6 +113,8 @@ export interface Finding {
   readonly path: string;
   readonly message: string;
   readonly remedy: string;
+  /** Such as `web.yaml:12`. Absent in a cluster. */
+  readonly file?: string;
 }
 
 // ── overview and traffic ────────────────────────────────────────────────────────────────────────────────────────

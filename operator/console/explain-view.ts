@@ -1,6 +1,7 @@
 // What would happen to a request, without the parts that tell of objects which the viewer may not get.
 
 import { z } from 'zod';
+import { keyOf } from '#operator/resources/object.ts';
 import { explainWhy } from '#operator/why/explain.ts';
 import type { WhyAnswer, WhyStep } from '#operator/why/types.ts';
 import type { ExplainResult, ObjectRef } from './api.ts';
@@ -67,7 +68,7 @@ export async function explainRequest(context: ViewContext, body: z.infer<typeof 
     }),
     findings: best.findings
       .filter(({ object }) => rights.object(object))
-      .map((one) => ({ ...findingOf(one), object: one.object })),
+      .map((one) => ({ ...findingOf(one, control.store.get(keyOf(one.object))), object: one.object })),
   };
 }
 

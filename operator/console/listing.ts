@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import { diagnosticCodes, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { locationOf } from '#operator/sources/field-lines.ts';
 import type { Coverage, Finding, Listing, ObjectRef } from './api.ts';
 import type { Rights } from './viewer.ts';
 
@@ -25,10 +26,11 @@ export function pageOf<T, Row>(all: readonly T[], { offset, limit }: Page, rowOf
   return { total: all.length, rows: all.slice(offset, offset + limit).map(rowOf) };
 }
 
-export function findingOf({ severity, code, path, message }: Diagnostic): Finding {
+export function findingOf({ severity, code, path, message }: Diagnostic, object?: RawObject): Finding {
   // A newer proxy can reject a unit with a code that this operator does not know.
   const { title, remedy } = Object.hasOwn(diagnosticCodes, code) ? diagnosticCodes[code] : { title: code, remedy: '' };
-  return { severity, code, title, path, message, remedy };
+  const file = object === undefined ? '' : locationOf(object, path);
+  return { severity, code, title, path, message, remedy, ...(file !== '' && { file }) };
 }
 
 export function distinct(objects: readonly ObjectRef[]): ObjectRef[] {

@@ -78,7 +78,10 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
     health: rowOf(context, object).health,
     location: object.location,
     conditions: conditions.map(({ type, status, reason, message }) => ({ type, status, reason, message })),
-    findings: [...diagnostics.map(findingOf), ...(foreign === null ? [] : [{ ...notOurs, message: foreign }])],
+    findings: [
+      ...diagnostics.map((one) => findingOf(one, object)),
+      ...(foreign === null ? [] : [{ ...notOurs, message: foreign }]),
+    ],
     states,
     manifest: manifestOf(object),
     routes: pageOf(catalogue.routes.filter(isOwn), { offset: 0, limit: 100 }, ({ row }) => row),

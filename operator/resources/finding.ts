@@ -34,6 +34,32 @@ export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): 
   return shown;
 }
 
+/** Kinds that other objects refer to, each before those that can refer to it. */
+const referredKinds = [
+  'Secret',
+  'ConfigMap',
+  'Service',
+  'EndpointSlice',
+  'ReferenceGrant',
+  'ServiceRegistry',
+  'Filter',
+  'Pipeline',
+  'GlobalFilter',
+  'FunctionSpec',
+  'MQTTProxy',
+  'ServiceMesh',
+  'BackendTLSPolicy',
+  'IngressClass',
+  'GatewayClass',
+  'Gateway',
+  'ListenerSet',
+].toReversed();
+
+/** Orders objects so that the findings of a cause come before those of its consequences. */
+export function causesFirst(a: Pick<ObjectKey, 'kind'>, b: Pick<ObjectKey, 'kind'>): number {
+  return referredKinds.indexOf(b.kind) - referredKinds.indexOf(a.kind);
+}
+
 /** Texts for the effect of an error on a new object. */
 export const closes = {
   hosts: ', so all of its hosts answer 503',
@@ -59,6 +85,13 @@ export function formatPath(path: FieldPath): string {
     else text += `[${JSON.stringify(cut(step, 64))}]`;
   }
   return text;
+}
+
+/** The reverse of `formatPath`, except that a long key stays cut. */
+export function parsePath(text: string): FieldPath {
+  return Array.from(text.matchAll(/\[("(?:[^"\\]|\\["\\bfnrt]|\\u[\da-f]{4})*")\]|[^.[\]]+/g), ([step, quoted]) =>
+    quoted === undefined || /\p{Cc}/u.test(quoted) ? step : String(JSON.parse(quoted)),
+  );
 }
 
 /** Converts `spec.rules[0].host` to a list, for paths from the checks of filters. */

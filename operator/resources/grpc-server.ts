@@ -13,6 +13,15 @@ const idle = [
   'keepaliveTimeout',
 ];
 
+/** Fields of an HTTPServer that a GRPCServer has under another name. */
+export const grpcServerFields: ReadonlyMap<string, string> = new Map([
+  ['keepAliveTimeout', 'maxConnectionIdle'],
+  ['paths', 'methods'],
+  ['path', 'method'],
+  ['pathPrefix', 'methodPrefix'],
+  ['pathRegexp', 'methodRegexp'],
+]);
+
 export interface GrpcServerReading {
   readonly document: Mapping;
   /** Fields that are set but have no effect. */

@@ -16,6 +16,7 @@ import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
 import { kindStated, ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
 import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
 import { translatedFields } from '#operator/resources/easegress-fields.ts';
+import type { FieldPath } from '#operator/resources/finding.ts';
 import { easegressFunctionHint } from '#operator/resources/function/easegress-function.ts';
 import { functionLabel } from '#operator/resources/function/revision.ts';
 import { httpServerOf } from '#operator/resources/grpc-server.ts';
@@ -31,10 +32,14 @@ export interface DocumentFinding {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
+  /** The field, from the top of the document. */
+  readonly path: FieldPath;
 }
 
 export interface DocumentReading {
   readonly objects: readonly RawObject[];
+  /** For a list: where each of `objects` is in the document. */
+  readonly items?: readonly FieldPath[];
   readonly findings: readonly DocumentFinding[];
 }
 
@@ -46,7 +51,7 @@ const easegressFields = new Set(['kind', 'name', 'namespace', 'version', 'labels
 
 export function readDocument(value: unknown, location: string): DocumentReading {
   // As `egctl get all -o yaml` prints the objects of Easegress.
-  if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location);
+  if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location, []);
   if (!isMapping(value))
     return refuse('NotAnObject', `the document is ${nameOfType(value)}; expected a mapping with \`kind\` and a name`);
   const { kind } = value;
@@ -61,7 +66,7 @@ export function readDocument(value: unknown, location: string): DocumentReading 
   }
   const items = itemsOf(kind, value);
   if (items !== null) {
-    return readAll(items, location);
+    return readAll(items, location, ['items']);
   }
   if (kind === 'GRPCServer' && value['apiVersion'] === undefined) return readGrpcServer(value, location);
   if (isEasegressRegistry(kind)) return readDocument(serviceRegistryOf(kind, value), location);
@@ -70,7 +75,7 @@ export function readDocument(value: unknown, location: string): DocumentReading 
   if (known === undefined || !isSelected(known, value)) {
     const listed = kind.endsWith('List') && (kind === 'List' || resourceKindsByName.has(kind.slice(0, -'List'.length)));
     if (listed) return refuse('NotAnObject', `the ${kind} has no \`items\`; add its objects there, as a list`, kind);
-    return unknownKind(kind, value['apiVersion']);
+    return about('kind', unknownKind(kind, value['apiVersion']));
   }
   return isMapping(value['metadata']) || value['apiVersion'] !== undefined
     ? readCustomResource(known, value, value['metadata'], location)
@@ -81,9 +86,15 @@ function isSelected({ label }: ResourceKind, { metadata }: Mapping): boolean {
   return label === undefined || (isMapping(metadata) && texts(metadata['labels'])[label] !== undefined);
 }
 
-function readAll(items: readonly unknown[], location: string): DocumentReading {
+function readAll(items: readonly unknown[], location: string, at: FieldPath): DocumentReading {
   const read = items.map((item) => readDocument(item, location));
-  return { objects: read.flatMap((one) => one.objects), findings: read.flatMap((one) => one.findings) };
+  return {
+    objects: read.flatMap((one) => one.objects),
+    items: read.flatMap((one, index) => one.objects.map((_, inner) => [...at, index, ...(one.items?.[inner] ?? [])])),
+    findings: read.flatMap((one, index) =>
+      one.findings.map((each) => ({ ...each, path: [...at, index, ...each.path] })),
+    ),
+  };
 }
 
 function hasKind(value: unknown): boolean {
@@ -137,7 +148,10 @@ function readGrpcServer(value: Mapping, location: string): DocumentReading {
   const fields = idle.map((field) => `\`${field}\``).join(', ');
   const message = `${fields} of the GRPCServer ${idle.length === 1 ? 'has' : 'have'} no effect; \`maxConnectionIdle\` closes idle connections`;
   const { kind, namespace, name } = object;
-  return { objects, findings: [...findings, { code: 'NotYetActive', message, kind, namespace, name }] };
+  return {
+    objects,
+    findings: [...findings, { code: 'NotYetActive', message, kind, namespace, name, path: idle.slice(0, 1) }],
+  };
 }
 
 function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknown, location: string): DocumentReading {
@@ -150,11 +164,8 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
   ];
   if (!accepted.includes(value['apiVersion'])) {
     const stated = JSON.stringify(value['apiVersion'])?.slice(0, 80);
-    return refuse(
-      'UnknownKind',
-      `\`apiVersion\` of the ${kind.kind} is ${stated}; expected \`${expected}\``,
-      kind.kind,
-    );
+    const message = `\`apiVersion\` of the ${kind.kind} is ${stated}; expected \`${expected}\``;
+    return about('apiVersion', refuse('UnknownKind', message, kind.kind));
   }
   if (kind.feature === 'functions' && texts(meta['labels'])[functionLabel] === undefined) {
     return refuse('ForeignKind', `the ${kind.kind} does not belong to a function; it is ignored`, kind.kind);
@@ -170,7 +181,8 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
     body = rest;
   }
   if (!isMapping(body)) {
-    return refuse('NotAnObject', `\`spec\` is ${nameOfType(body)}; expected a mapping`, kind.kind, named.name);
+    const message = `\`spec\` is ${nameOfType(body)}; expected a mapping`;
+    return about('spec', refuse('NotAnObject', message, kind.kind, named.name));
   }
   return { objects: [makeObject(kind, named, meta, { body, location, imported: false })], findings };
 }
@@ -217,6 +229,7 @@ function strayFields(kind: ResourceKind, value: Mapping): { findings: DocumentFi
         kind: kind.kind,
         namespace: '',
         name: '',
+        path: [field],
       },
     ];
   });
@@ -230,7 +243,8 @@ interface Named {
 
 function readName(kind: ResourceKind, from: Mapping, field: string): Named | DocumentFinding {
   const { name, namespace } = from;
-  const stated = { kind: kind.kind, ...identity(from) };
+  const path = field.split('.');
+  const stated = { kind: kind.kind, ...identity(from), path };
   if (name === undefined || name === null || name === '') {
     return { ...stated, code: 'NotAnObject', message: `the ${kind.kind} has no name; set \`${field}\`` };
   }
@@ -242,7 +256,8 @@ function readName(kind: ResourceKind, from: Mapping, field: string): Named | Doc
   if (typeof name !== 'string' || !isObjectName(name)) return wrong(field, name);
   if (kind.scope === 'Cluster') return { name, namespace: '' };
   if (namespace === undefined || namespace === null || namespace === '') return { name, namespace: 'default' };
-  if (typeof namespace !== 'string' || !isObjectName(namespace)) return wrong('namespace', namespace);
+  if (typeof namespace !== 'string' || !isObjectName(namespace))
+    return { ...wrong('namespace', namespace), path: path.with(-1, 'namespace') };
   return { name, namespace };
 }
 
@@ -261,7 +276,8 @@ function makeObject(kind: ResourceKind, named: Named, meta: Mapping, contents: C
     generation: 0,
     labels: texts(meta['labels']),
     annotations: texts(meta['annotations']),
-    spec: contents.body,
+    // A copy, because an alias can give several objects the same one, and positions are kept by it.
+    spec: { ...contents.body },
     location: contents.location,
     imported: contents.imported,
   };
@@ -285,7 +301,11 @@ function texts(value: unknown): Record<string, string> {
 }
 
 function refuse(code: DiagnosticCode, message: string, kind = '', name = ''): DocumentReading {
-  return { objects: [], findings: [{ code, message, kind, namespace: 'default', name }] };
+  return { objects: [], findings: [{ code, message, kind, namespace: 'default', name, path: [] }] };
+}
+
+function about(field: string, { objects, findings }: DocumentReading): DocumentReading {
+  return { objects, findings: findings.map((finding) => ({ ...finding, path: [field] })) };
 }
 
 function identity(from: Mapping): { namespace: string; name: string } {

@@ -11,6 +11,7 @@ import { addAll } from '#proxy/primitives/add-all.ts';
 import { sharedValue } from '#proxy/primitives/same-value.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readDocument, type DocumentFinding, type DocumentReading } from './documents.ts';
+import { copyPosition, locationAt, locationOf, setPosition } from './field-lines.ts';
 import { takesAway, type Statement } from './half-written.ts';
 import type { FileProblem, FileText } from './manifest-folder.ts';
 import type { ObjectEvent } from './object-event.ts';
@@ -82,6 +83,7 @@ export class FileTable {
       const refusedEdit = this.judge(known, object);
       if (refusedEdit.length === 0) continue;
       refused = true;
+      copyPosition(object, known);
       objects.set(key, sameAs(known, { ...known, location: object.location, refusedEdit }));
     }
     if (refused) keepAll(before, objects);
@@ -168,7 +170,7 @@ export class FileTable {
       if (claim === undefined || claim.size < 2) continue;
       const winner = firstOf(claim);
       const first = winner === null || winner === place ? undefined : this.files.get(winner)?.objects.get(key);
-      if (first !== undefined) found.push(duplicate(object, first.location));
+      if (first !== undefined) found.push(duplicate(object, locationOf(object, ''), first));
     }
     return found;
   }
@@ -196,19 +198,27 @@ function readState(place: string, text: string, before: FileState | undefined): 
   const findings = [...yaml.problems, ...yaml.doubts].map((problem) => aboutFile(place, problem));
   const objects = new Map<string, RawObject>();
   let last: string | null = null;
-  for (const { line, value } of yaml.documents) {
+  for (const { line, value, source } of yaml.documents) {
     const location = `${place}:${line}`;
     const read = readOnce(value, location);
-    addAll(
-      findings,
-      read.findings.map((finding) => aboutDocument(place, location, finding)),
-    );
-    for (const object of read.objects) {
+    const whole = { file: place, source, item: [] };
+    for (const finding of read.findings) {
+      findings.push(
+        aboutDocument(place, finding.path.length === 0 ? location : locationAt(whole, finding.path), finding),
+      );
+    }
+    for (const [index, object] of read.objects.entries()) {
       const key = keyOf(object);
       const first = objects.get(key);
       last = key;
-      if (first !== undefined) findings.push(duplicate(object, first.location));
-      else objects.set(key, sameAs(before?.objects.get(key), object));
+      const position = { ...whole, item: read.items?.[index] ?? [] };
+      if (first !== undefined) {
+        findings.push(duplicate(object, locationAt(position, []), first));
+        continue;
+      }
+      const kept = sameAs(before?.objects.get(key), object);
+      setPosition(kept, position);
+      objects.set(key, kept);
     }
   }
   const missing = new Set([...(before?.objects.keys() ?? [])].filter((key) => !objects.has(key)));
@@ -287,8 +297,8 @@ function aboutDocument(place: string, location: string, finding: DocumentFinding
   return diagnostic(code, object, '', `${location}: ${message}`);
 }
 
-function duplicate(object: RawObject, first: string): Diagnostic {
+function duplicate(object: RawObject, location: string, first: RawObject): Diagnostic {
   const { kind, namespace, name } = object;
-  const message = `${object.location}: the object also exists at ${first}, which is used; rename one of them`;
+  const message = `${location}: the object also exists at ${locationOf(first, '')}, which is used; rename one of them`;
   return diagnostic('DuplicateObject', { kind, namespace, name }, '', message);
 }

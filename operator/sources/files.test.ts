@@ -81,7 +81,7 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     [
       'no name in metadata',
       'kind: HTTPServer\nmetadata: {}\nspec: {}\n',
-      'NotAnObject bad.yaml:1: the HTTPServer has no name; set `metadata.name`',
+      'NotAnObject bad.yaml:2: the HTTPServer has no name; set `metadata.name`',
     ],
     [
       'a spec without metadata',
@@ -91,7 +91,7 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     [
       'a spec that is a list',
       'kind: HTTPServer\nmetadata: {name: a}\nspec: []\n',
-      'NotAnObject bad.yaml:1: `spec` is a list',
+      'NotAnObject bad.yaml:3: `spec` is a list',
     ],
     [
       'an unknown kind',
@@ -106,12 +106,12 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     [
       'what stands beside an Ingress in most folders',
       'apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: a}\n',
-      'ForeignKind bad.yaml:1: Deployment of apps/v1 is not a kind that this gateway reads; it is ignored',
+      'ForeignKind bad.yaml:2: Deployment of apps/v1 is not a kind that this gateway reads; it is ignored',
     ],
     [
       'a kind that a gateway of ours does not have yet',
       'apiVersion: easegress.megaease.com/v1alpha1\nkind: Waterwheel\nmetadata: {name: a}\n',
-      'UnknownKind bad.yaml:1: there is no kind "Waterwheel"; expected one of',
+      'UnknownKind bad.yaml:2: there is no kind "Waterwheel"; expected one of',
     ],
     [
       'a kind of Easegress that there is not here',
@@ -121,39 +121,39 @@ describe('bad input gives one clear finding, and the rest goes on:', () => {
     [
       'a slip in a kind of another group',
       'apiVersion: networking.k8s.io/v1\nkind: Ingres\nmetadata: {name: a}\n',
-      'UnknownKind bad.yaml:1: there is no kind "Ingres"; did you mean `Ingress`?',
+      'UnknownKind bad.yaml:2: there is no kind "Ingres"; did you mean `Ingress`?',
     ],
     [
       'a tab',
       'kind: HTTPServer\nspec:\n\tport: 1\n',
       'InvalidYaml bad.yaml:3: a tab indents this line; indent with spaces',
     ],
-    ['a name with a slash', 'kind: HTTPServer\nname: a/b\nport: 1\n', 'InvalidName bad.yaml:1: `name` is "a/b"'],
+    ['a name with a slash', 'kind: HTTPServer\nname: a/b\nport: 1\n', 'InvalidName bad.yaml:2: `name` is "a/b"'],
     [
       'a name of 254 characters',
       `kind: HTTPServer\nname: ${'a'.repeat(254)}\nport: 1\n`,
-      'InvalidName bad.yaml:1: `name` is',
+      'InvalidName bad.yaml:2: `name` is',
     ],
-    ['a name that is a number', 'kind: HTTPServer\nname: 5\nport: 1\n', 'InvalidName bad.yaml:1: `name` is 5'],
+    ['a name that is a number', 'kind: HTTPServer\nname: 5\nport: 1\n', 'InvalidName bad.yaml:2: `name` is 5'],
     [
       'a namespace with a space',
       'kind: HTTPServer\nmetadata: {name: a, namespace: "a b"}\n',
-      'InvalidName bad.yaml:1: `namespace` is "a b"',
+      'InvalidName bad.yaml:2: `namespace` is "a b"',
     ],
     [
       'a field beside spec',
       'kind: HTTPServer\nmetadata: {name: b}\nspec: {port: 1}\nport: 2\n',
-      'UnknownField bad.yaml:1: there is no field `port` here; put `port` below `spec`',
+      'UnknownField bad.yaml:4: there is no field `port` here; put `port` below `spec`',
     ],
     [
       'a namespace beside spec',
       'kind: HTTPServer\nmetadata: {name: b}\nspec: {port: 1}\nnamespace: shop\n',
-      'UnknownField bad.yaml:1: there is no field `namespace` here; put it below `metadata`',
+      'UnknownField bad.yaml:4: there is no field `namespace` here; put it below `metadata`',
     ],
     [
       'a protection beside spec',
       'kind: HTTPServer\nmetadata: {name: b}\nspec: {port: 1}\nipFilter: {}\n',
-      'UnknownProtectingField bad.yaml:1: there is no field `ipFilter` here; put `ipFilter` below `spec`',
+      'UnknownProtectingField bad.yaml:4: there is no field `ipFilter` here; put `ipFilter` below `spec`',
     ],
     ['zero bytes', 'kind: HTTPServer\nname: "a\u0000"\n', 'InvalidYaml bad.yaml:2: '],
   ])('%s', async (_title, text, finding) => {

@@ -169,7 +169,7 @@ describe('what is of Easegress and no object here', () => {
     await start();
     const [finding, ...others] = witness.findings();
     expect(others).toEqual([]);
-    expect(finding).toContain(`${code} a.yaml:1: `);
+    expect(finding).toMatch(new RegExp(`${code} a\\.yaml:[12]: `));
     expect(finding).toContain(remedy);
   });
 

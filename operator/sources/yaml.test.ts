@@ -70,7 +70,7 @@ describe('readYaml', () => {
     ['a: 1\nhost: a.test\u00a0\n', 'a.test\u00a0', 'a no-break or other special space is part of this value'],
   ])('reads a value as it stands, and says what may not be meant: %j', (text, host, message) => {
     const { documents, problems, doubts } = readYaml(text);
-    expect({ documents, problems }).toEqual({ documents: [{ line: 1, value: { a: 1, host } }], problems: [] });
+    expect({ documents, problems }).toMatchObject({ documents: [{ line: 1, value: { a: 1, host } }], problems: [] });
     expect(doubts).toEqual([
       { code: 'PastedCharacter', line: 2, message: expect.stringContaining(message) as unknown },
     ]);
@@ -79,7 +79,7 @@ describe('readYaml', () => {
   it.each(['\r\n', '\r'])('reads lines that end with %j as others, with their numbers', (end) => {
     const text = '# a\n# b\na: |\n  x\n  y\n---\n# c\nb: [\n';
     expect(readYaml(text.replaceAll('\n', end))).toEqual(readYaml(text));
-    expect(readYaml(text).documents[0]).toEqual({ line: 3, value: { a: 'x\ny\n' } });
+    expect(readYaml(text).documents[0]).toMatchObject({ line: 3, value: { a: 'x\ny\n' } });
   });
 
   it('reads files that were put together with their marks of byte order', () => {

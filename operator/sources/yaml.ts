@@ -21,6 +21,14 @@ export interface YamlDocument {
   /** Line of its first content, from 1. */
   readonly line: number;
   readonly value: unknown;
+  readonly source: YamlSource;
+}
+
+/** The text between two `---`, which begins in `line`. With `...`, it can hold several documents. */
+export interface YamlSource {
+  readonly text: string;
+  readonly line: number;
+  readonly index: number;
 }
 
 export interface YamlProblem {
@@ -63,7 +71,9 @@ export function readYaml(text: string, known: ReadonlyMap<string, YamlPart> = ne
       continue;
     }
     if (part.doubt !== null) doubts.push(placed(part.doubt));
-    for (const value of part.values) documents.push({ line: line + part.offset, value });
+    for (const [index, value] of part.values.entries()) {
+      if (value !== null) documents.push({ line: line + part.offset, value, source: { text: source, line, index } });
+    }
   }
   return { documents, problems, doubts, parts };
 }
@@ -143,7 +153,7 @@ function parsePart(source: string): YamlPart {
   const { wrong, doubtful } = pastedInto(found, source);
   if (wrong !== null) return { values: null, problem: { code: 'InvalidYaml', ...wrong } };
   const doubt: YamlProblem | null = doubtful === null ? null : { code: 'PastedCharacter', ...doubtful };
-  return { values: found, offset: contentOffset(source), problem, doubt };
+  return { values, offset: contentOffset(source), problem, doubt };
 }
 
 function whatIsWrong(error: unknown, source: string): Told {

@@ -1,37 +1,43 @@
 // Statuses as text for the terminal: a line per object that changed, and one per further finding. Writes nothing itself.
 // Text from objects is shown without control characters, so that a manifest cannot steer a terminal.
 
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { visible } from '#proxy/primitives/control-characters.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
 import type { ObjectStatus } from './status.ts';
 
 const mostFindings = 10;
 
-/** `locationOf` gives the place of an object (`web.yaml:12`), `` when it has none. */
+/** `locationOf` gives the place of a field (`web.yaml:12`), or of the object for an empty path; `` when it has none. */
 export function printChanges(
   changed: ReadonlyMap<string, ObjectStatus | null>,
-  locationOf: (key: string) => string = () => '',
+  locationOf: (key: string, path: string) => string = () => '',
 ): string[] {
   return [...changed].map(([key, status]) => {
     if (status === null) return visible(`${titleOf(key)}: removed`);
-    const location = locationOf(key);
-    const where = location === '' ? '' : ` (${location})`;
-    return [
-      `${titleOf(key)}${where}: ${registrySummary(status) ?? functionSummary(status) ?? (summary(status.conditions) || 'accepted')}`,
-      ...furtherFindings(status),
-    ]
+    const where = (path: string): string => {
+      const location = locationOf(key, path);
+      return location === '' ? '' : ` (${location})`;
+    };
+    const state = registrySummary(status) ?? functionSummary(status) ?? (summary(status.conditions) || 'accepted');
+    const quoted = status.conditions.flatMap(
+      ({ message }) => status.diagnostics.find((one) => message.startsWith(textOf(one))) ?? [],
+    );
+    return [`${titleOf(key)}${where(quoted[0]?.path ?? '')}: ${state}`, ...furtherFindings(status, where)]
       .map(visible)
       .join('\n    ');
   });
 }
 
 /** Lists the findings that the conditions only count, so that the user can fix them all at once. */
-function furtherFindings({ diagnostics, conditions }: ObjectStatus): string[] {
-  const further = diagnostics
-    .map(({ path, message }) => (path === '' ? message : `${path}: ${message}`))
-    .filter((text) => !conditions.some(({ message }) => message.startsWith(text)));
-  const shown = further.slice(0, mostFindings);
+function furtherFindings({ diagnostics, conditions }: ObjectStatus, where: (path: string) => string): string[] {
+  const further = diagnostics.filter((one) => !conditions.some(({ message }) => message.startsWith(textOf(one))));
+  const shown = further.slice(0, mostFindings).map((one) => textOf(one) + where(one.path));
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
+}
+
+function textOf({ path, message }: Diagnostic): string {
+  return path === '' ? message : `${path}: ${message}`;
 }
 
 /** Null for other kinds, and if nothing is known about the registry itself. */

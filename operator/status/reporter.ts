@@ -3,7 +3,9 @@
 // page has them all. Every edit gets a line, even if the object's status is unchanged.
 
 import { visible } from '#proxy/primitives/control-characters.ts';
+import { causesFirst } from '#operator/resources/finding.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { locationOf } from '#operator/sources/field-lines.ts';
 import type { Store } from '#operator/store/store.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
 import { printChanges } from './print.ts';
@@ -122,11 +124,17 @@ function objectLines(
 ): string[] {
   const lines: string[] = [];
   const byKey = [...changed].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  if (byKey.some(([, status]) => isFaulty(status))) {
+    byKey.sort(([, a], [, b]) => causesFirst(a?.object ?? { kind: '' }, b?.object ?? { kind: '' }));
+  }
   // A large batch is cut, so its faults come first.
   const ordered =
     byKey.length > mostLines ? byKey.toSorted(([, a], [, b]) => Number(isFaulty(b)) - Number(isFaulty(a))) : byKey;
   for (const [key, status] of ordered) {
-    const [line = ''] = printChanges(new Map([[key, status]]), () => store.get(key)?.location ?? '');
+    const object = store.get(key);
+    const [line = ''] = printChanges(new Map([[key, status]]), (_, path) =>
+      object === undefined ? '' : locationOf(object, path),
+    );
     const anew = edited.delete(key);
     if ((told.get(key) === line && !anew) || (status === null && !told.has(key))) continue;
     if (status === null) told.delete(key);

@@ -29,7 +29,15 @@ export const objectRow = z.object({
   name: z.string(),
   location: z.string(),
   conditions: z.array(conditionRow),
-  findings: z.array(z.object({ severity: z.string(), code: z.string(), path: z.string(), message: z.string() })),
+  findings: z.array(
+    z.object({
+      severity: z.string(),
+      code: z.string(),
+      path: z.string(),
+      message: z.string(),
+      location: z.string().optional(),
+    }),
+  ),
 });
 
 export type ObjectRow = z.infer<typeof objectRow>;
@@ -102,6 +110,6 @@ export async function callApi(server: string, path: readonly string[], request: 
   return value;
 }
 
-export function findingLine({ severity, code, path, message }: ObjectRow['findings'][number]): string {
-  return `${severity}: ${path === '' ? '' : `${path}: `}${message} [${code}]`;
+export function findingLine({ severity, code, path, message, location = '' }: ObjectRow['findings'][number]): string {
+  return `${severity}: ${location === '' ? '' : `${location}: `}${path === '' ? '' : `${path}: `}${message} [${code}]`;
 }

@@ -135,7 +135,7 @@ describe('GRPCProxy behind a GRPCServer of Easegress', () => {
 
   it('says which fields of a GRPCServer have no effect', () => {
     expect(world.fileFindings('grpc.yaml').map(({ code, message }) => `${code} ${message}`)).toEqual([
-      'NotYetActive grpc.yaml:1: `keepaliveTime` of the GRPCServer has no effect; `maxConnectionIdle` closes idle connections',
+      'NotYetActive grpc.yaml:6: `keepaliveTime` of the GRPCServer has no effect; `maxConnectionIdle` closes idle connections',
     ]);
   });
 

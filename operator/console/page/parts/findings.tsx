@@ -1,7 +1,7 @@
 import type { Finding, ObjectRef } from '#operator/console/api.ts';
 import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
 
-type PlacedFinding = Finding & { readonly object?: ObjectRef; readonly file?: string };
+type PlacedFinding = Finding & { readonly object?: ObjectRef };
 
 export function Findings({ title, findings }: { readonly title: string; readonly findings: readonly PlacedFinding[] }) {
   if (findings.length === 0) return null;
