@@ -1,5 +1,5 @@
 // `npm run build [-- FOLDER]`: plain .js, because Node strips no types under node_modules. `cli.js` and the chunks beside
-// it hold our sources and every dependency. `easegress.js` is what the command starts: any Node can read it, so an old one
+// it hold our sources and every dependency. `easegress.js` is what the launcher and the image start: any Node can read it, so an old one
 // says what it lacks instead of failing at an import. `packages.json` names the packages whose code the bundle
 // holds, by their places in the lockfile, and `LICENSES.txt` has their licenses, which ask to go where the code goes.
 //
@@ -16,12 +16,11 @@ import { usedBuiltins, usedZod } from './bundle-imports.ts';
 
 const root = path.join(import.meta.dirname, '..');
 
-const launcher = `#!/usr/bin/env node
+const entry = `#!/usr/bin/env node
 var version = process.versions.node.split('.').map(Number);
 if (version[0] < 24 || (version[0] === 24 && version[1] < 12)) {
   console.error('easegress needs Node 24.12 or newer; this is Node ' + process.versions.node + '.');
-  console.error('Install a newer one from https://nodejs.org/en/download, or run "npm install node@26" in this folder');
-  console.error('and start easegress with "npx easegress".');
+  console.error('Install a newer one from https://nodejs.org/en/download, or use the installed command, which fetches one.');
   process.exit(1);
 }
 import('./cli.js');
@@ -54,7 +53,7 @@ async function writeBundle(dist: string): Promise<void> {
   const places = await bundle({ outdir: dist });
   writeFileSync(path.join(dist, 'packages.json'), `${JSON.stringify(places, null, 2)}\n`);
   writeFileSync(path.join(dist, 'LICENSES.txt'), places.map(licenseOf).join('\n'));
-  writeFileSync(path.join(dist, 'easegress.js'), launcher);
+  writeFileSync(path.join(dist, 'easegress.js'), entry);
   chmodSync(path.join(dist, 'easegress.js'), 0o755);
   // What people import who write filters: `easegress/filter`. The file with its types only declares.
   writeFileSync(path.join(dist, 'filter.js'), filterModuleText);

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
 import { alertRules, chartAlertRules } from './generate/alerts.ts';
+import { buildLock } from './generate/build-lock.ts';
 import { checkBundle } from './generate/crd-bundle.ts';
 import { crdYaml } from './generate/crd.ts';
 import { dashboardFiles } from './generate/dashboards.ts';
@@ -41,6 +42,7 @@ export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   files.set('proxy/filters/README.md', filtersPage());
   files.set('operator/resources/README.md', resourcesPage());
   files.set('proxy/contract/DIAGNOSTICS.md', diagnosticsPage());
+  files.set('hack/launcher/build-lock.json', buildLock(root));
   files.set('docs/limits.md', limitsPage());
   files.set('docs/nginx-annotations.md', nginxAnnotationsPage());
   files.set('config/monitoring/alerts.yaml', alertRules()).set(`${chartMonitoring}/alerts.yaml`, chartAlertRules());

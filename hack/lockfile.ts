@@ -4,7 +4,6 @@
 
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { bundledPlaces } from './bundle.ts';
 
 interface LockedPackage {
   dev?: boolean;
@@ -14,9 +13,11 @@ interface LockedPackage {
   dependencies?: Record<string, string>;
   devDependencies?: Record<string, string>;
   optionalDependencies?: Record<string, string>;
+  peerDependencies?: Record<string, string>;
+  peerDependenciesMeta?: Record<string, { optional?: boolean }>;
 }
 
-type Packages = Readonly<Record<string, LockedPackage>>;
+export type Packages = Readonly<Record<string, LockedPackage>>;
 
 /** Checks the packages of a parsed lockfile. `bundled` contains lockfile paths. */
 export function checkLockfile({ packages }: { packages: Packages }, bundled: readonly string[]): string[] {
@@ -36,19 +37,21 @@ function missing(packages: Packages, place: string, entry: LockedPackage): strin
     ...(place === '' ? entry.devDependencies : undefined),
   });
   return named
-    .filter((name) => !isFound(packages, place, name))
+    .filter((name) => placeOf(packages, place, name) === null)
     .map((name) => `${place || 'package.json'}: lacks ${name}`);
 }
 
 /** Resolves as Node does: next to the dependent package first, then upwards. */
-function isFound(packages: Packages, place: string, name: string): boolean {
+export function placeOf(packages: Packages, place: string, name: string): string | null {
   for (let at = place; ; at = at.slice(0, Math.max(0, at.lastIndexOf('/node_modules/')))) {
-    if (packages[`${at === '' ? '' : `${at}/`}node_modules/${name}`] !== undefined) return true;
-    if (at === '') return false;
+    const candidate = `${at === '' ? '' : `${at}/`}node_modules/${name}`;
+    if (packages[candidate] !== undefined) return candidate;
+    if (at === '') return null;
   }
 }
 
 if (process.argv[1] === import.meta.filename) {
+  const { bundledPlaces } = await import('./bundle.ts');
   const file = path.join(import.meta.dirname, '..', 'package-lock.json');
   const problems = checkLockfile(JSON.parse(readFileSync(file, 'utf8')), await bundledPlaces());
   for (const problem of problems) console.log(problem);

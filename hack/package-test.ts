@@ -1,24 +1,15 @@
-// `npm run test:package`: what a user installs. The packed tarball into an empty folder and as a global command, and the
-// committed state of this clone as a git address into an empty folder, with `-- --all` also as a global command, which
-// builds the project once more. Each installed `easegress` serves a manifest and is asked. Also shows what an old Node is
-// told.
+// `npm run test:package`: what a user with Node 20 installs. The packed tarball into an empty folder and as a global command,
+// and the committed state of this clone as a git address with scripts off. `-- --all` adds the other installations from git,
+// each of which builds the project once more. Each installed `easegress` serves a manifest and is asked.
 
-import { execFile, execFileSync, spawn } from 'node:child_process';
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { execFile, spawn } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { reservePort } from '#test/support/ports.ts';
+import { checkFetching, checkProcess, useOldNode } from './launcher/checks.ts';
 
 const root = path.join(import.meta.dirname, '..');
 const work = mkdtempSync(path.join(tmpdir(), 'package-'));
@@ -29,23 +20,35 @@ try {
   const tarball = path.join(work, readdirSync(work).find((name) => name.endsWith('.tgz')) ?? '');
   // The project as git has it. npm 12 asks for leave to take a package from there.
   const git = [`git+file://${root}`, '--allow-git=all'];
-  const bins = await Promise.all([
-    installLocally('tarball', [tarball]),
-    installGlobally('tarball-global', [tarball]),
-    installLocally('git', git),
-    ...(process.argv.includes('--all') ? [installGlobally('git-global', git)] : []),
+  const ownPath = process.env['PATH'];
+  await useOldNode(work);
+  const first = await installLocally('tarball', [tarball]);
+  await checkFetching(first, work);
+  // npm links a global installation from git to a temporary folder, and only our script would correct that.
+  const noScripts = ['--ignore-scripts', '--install-links'];
+  const others = await Promise.all([
+    installGlobally('tarball-global', [tarball, '--ignore-scripts']),
+    installGlobally('git-global-no-scripts', [...git, ...noScripts]),
+    ...(process.argv.includes('--all')
+      ? [
+          installLocally('git', git),
+          installLocally('git-no-scripts', [...git, '--ignore-scripts']),
+          installGlobally('git-global', git),
+        ]
+      : []),
   ]);
-  const [first] = bins;
-  oldNode(path.join(work, 'tarball', 'node_modules', 'easegress', 'dist', 'easegress.js'));
-  await ownFilter(path.join(work, 'tarball'));
-  await inlineFunction(first ?? '');
+  const bins = [first, ...others];
+  await checkProcess(first, work);
+  await inlineFunction(first);
   for (const bin of bins) await serve(bin, bin === first ? '0' : '2');
+  // The test of a new filter is TypeScript.
+  process.env['PATH'] = ownPath;
+  await ownFilter(path.join(work, 'tarball'));
   console.log(`package: ${bins.length + 1} passed, 0 failed`);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }
 
-/** Into an empty folder, where `npx` must find the command. */
 async function installLocally(name: string, what: readonly string[]): Promise<string> {
   const folder = path.join(work, name);
   mkdirSync(folder);
@@ -53,8 +56,6 @@ async function installLocally(name: string, what: readonly string[]): Promise<st
   await run('npm', ['install', '--no-audit', '--no-fund', ...what], { cwd: folder });
   const packages = readdirSync(path.join(folder, 'node_modules')).filter((entry) => !entry.startsWith('.'));
   if (packages.join() !== 'easegress') throw new Error(`${name}: installs ${packages.join(', ')}`);
-  const { stdout } = await run('npx', ['--no', 'easegress', 'version'], { cwd: folder });
-  console.log(`${name}: ${stdout.trim()}`);
   return path.join(folder, 'node_modules', '.bin', 'easegress');
 }
 
@@ -62,9 +63,7 @@ async function installGlobally(name: string, what: readonly string[]): Promise<s
   const prefix = path.join(work, name);
   mkdirSync(prefix);
   await run('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', ...what], { cwd: work });
-  const bin = path.join(prefix, 'bin', 'easegress');
-  console.log(`${name}: ${(await run(bin, ['version'])).stdout.trim()}`);
-  return bin;
+  return path.join(prefix, 'bin', 'easegress');
 }
 
 /** Filters of one's own, in a folder that only has the package: the types are right, the test passes, an edit is taken up. */
@@ -108,28 +107,9 @@ async function ownFilter(folder: string): Promise<void> {
   console.log('easegress/filter: a new filter has types, passes its test, and was edited while it served');
 }
 
-/** Debian's or the system's own Node, where there is an old one. */
-function oldNode(file: string): void {
-  const candidates = ['/usr/local/bin/node', '/usr/bin/node'].filter((candidate) => existsSync(candidate));
-  const old = candidates.find(
-    (candidate) => Number(execFileSync(candidate, ['-p', 'process.versions.node.split(".")[0]'])) < 24,
-  );
-  if (old === undefined) {
-    console.log('no old Node on this machine: its message was not tried');
-    return;
-  }
-  try {
-    execFileSync(old, [file, 'version'], { encoding: 'utf8', stdio: 'pipe' });
-  } catch (error) {
-    const text = String((error as { stderr?: string }).stderr).trim();
-    if (/^easegress needs Node 24\.12 or newer; this is Node [\d.]+\.\nInstall a newer one from https:/.test(text))
-      return console.log(`old Node is told: ${text}`);
-    throw new Error(`an old Node is told: ${text}`, { cause: error });
-  }
-  throw new Error('an old Node started it');
-}
-
 async function serve(bin: string, threads: string): Promise<void> {
+  // The first start may have to build.
+  console.log(`${path.relative(work, bin)}: ${(await run(bin, ['version'])).stdout.trim()}`);
   const port = await reservePort();
   const adminPort = await reservePort();
   const folder = mkdtempSync(path.join(work, 'manifests-'));

@@ -15,4 +15,6 @@ if [ "${npm_config_global:-}" = true ] && [ -L "$place" ] && [ "$(readlink -f "$
 fi
 [ -e node_modules/esbuild ] || npm ci --no-global --include=dev --no-audit --no-fund
 
+# npm 10 runs this script even if scripts are off, and then has installed no Node. The command builds itself instead.
+node -e 'process.exit(process.features.typescript && parseInt(process.versions.node) >= 24 ? 0 : 1)' || exit 0
 exec node hack/bundle.ts
