@@ -151,7 +151,7 @@ describe('messages for Kafka', () => {
     expect(Object.fromEntries(cluster.outcomes)).toEqual({ free: 'sent', forbidden: 'forbidden topic' });
     await cluster.run(9100);
     expect(cluster.outcomes.get('stuck')).toContain('not confirmed within 10 s');
-    expect(cluster.outcomes.get('missing')).toContain('missing topic');
+    expect(cluster.outcomes.get('missing')).toContain('not sent within 6 s: missing topic');
   });
 
   it('are refused when 16 MiB wait, but not for what a stalled partition holds', async () => {

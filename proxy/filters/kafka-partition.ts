@@ -37,6 +37,8 @@ export interface TopicState {
 
 /** How long a message waits to be sent, and how long its batch then waits to be confirmed. */
 export const maxWaitMs = 10_000;
+/** Shorter while no broker has named the partitions of the topic: there is no change of leaders to wait for. */
+const maxLookupWaitMs = 6000;
 const stalledMs = 1000;
 
 export const backoffMs = (failures: number): number => Math.min(1000, 25 * 2 ** failures);
@@ -123,10 +125,14 @@ export class Partition<Topic extends TopicState = TopicState> {
     this.sendAt = now + backoffMs(++this.failures);
   }
 
+  private get maxWaitMs(): number {
+    return this.index < 0 ? maxLookupWaitMs : maxWaitMs;
+  }
+
   /** Gives up what has waited too long. */
   expire(now: number): void {
     const { batch } = this;
-    const isLate = ({ since }: { readonly since: number }): boolean => now - since >= maxWaitMs;
+    const isLate = ({ since }: { readonly since: number }): boolean => now - since >= this.maxWaitMs;
     if (batch !== null && isLate(batch)) {
       this.idempotence?.raiseEpoch(batch.producer);
       this.finish(batch, this.timeout('confirmed'));
@@ -183,7 +189,7 @@ export class Partition<Topic extends TopicState = TopicState> {
     const { name, fault } = this.topic;
     const isOffline = this.leader === null && this.index >= 0;
     const reason = isOffline ? `partition ${this.index} has no leader` : this.fault || fault || 'no response';
-    return new Error(`a message for topic ${name} was not ${what} within ${maxWaitMs / 1000} s: ${reason}`);
+    return new Error(`a message for topic ${name} was not ${what} within ${this.maxWaitMs / 1000} s: ${reason}`);
   }
 }
 
