@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds the programs of a Kubernetes cluster from Go modules outside the tree; prints the folder they lie in. Safe to
-# run again, and by several at once: one builds, the others wait. On a machine that never did it takes six minutes for
-# the API server, some seven more for a node.
+# Installs the programs of a Kubernetes cluster outside the tree, and prints their folder. Safe to run again, and by several
+# at once: one installs, the others wait. With micromamba they come from conda-forge, in about three minutes. Without it they
+# are built from Go modules: six minutes for the API server, and seven more for a node.
 #
 #   build.sh api-server   kube-apiserver, kubectl and etcd: what the ring "apiserver" needs (the default)
 #   build.sh node         what a whole node needs beside them, helm and CoreDNS among it: the ring "cluster"
@@ -31,7 +31,7 @@ fi
 
 version=1.34.4
 sum=$(cat {kubernetes,etcd,helm,coredns}/go.sum | sha256sum | cut -c1-12)
-cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/kubernetes-$version"
+cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/kubernetes-${version%.*}"
 bin="$cache/$sum/bin"
 [ "$target" != --where ] || { echo "$bin" && exit 0; }
 
@@ -61,12 +61,29 @@ build() {
   mv "$cache/new/$program" "$bin/$program"
 }
 
+# Fails if conda-forge cannot supply the program. Its etcd is too old for this API server.
+fetch() {
+  local program=$1 package
+  case $program in
+    etcd) return 1 ;;
+    helm) package=kubernetes-helm=3.19.0 ;;
+    coredns) package=coredns=1.8.4 ;;
+    kubectl) package=kubernetes-client=1.34.3 ;;
+    kubelet | kube-proxy) package=kubernetes-node=1.34.3 ;;
+    *) package=kubernetes-server=1.34.3 ;;
+  esac
+  command -v micromamba >/dev/null || return 1
+  local prefix="$cache/${package/=/-}"
+  [ -x "$prefix/bin/$program" ] || micromamba create -y -q -p "$prefix" -c conda-forge --no-deps "$package" >&2 || return 1
+  ln -L "$prefix/bin/$program" "$bin/$program"
+}
+
 missing() { for program in "${programs[@]}"; do [ -x "$bin/$program" ] || echo "$program"; done; }
 if [ -n "$(missing)" ]; then
   mkdir -p "$bin" "$cache/new"
   exec 9>"$cache/lock"
   flock 9
   export CGO_ENABLED=0 GOFLAGS=-trimpath GOTOOLCHAIN=local
-  for program in $(missing); do build "$program"; done
+  for program in $(missing); do fetch "$program" || build "$program"; done
 fi
 echo "$bin"

@@ -132,7 +132,7 @@ export async function clusterPrograms(...programs: string[]): Promise<string> {
   for (const program of programs) {
     await access(join(bin, program)).catch(() => {
       throw new Error(
-        `${join(bin, program)} is not there; build it with hack/cluster/build.sh (some six minutes, once; \`node\` for a whole node)`,
+        `${join(bin, program)} is not there; install it with hack/cluster/build.sh (\`node\` for a whole node)`,
       );
     });
   }
