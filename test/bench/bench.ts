@@ -1,5 +1,6 @@
 // `npm run bench`: our gateway beside nginx, haproxy, Caddy, Envoy and npm http-proxy, in interleaved rounds of one run.
-// `--check` judges and sets the exit code; `--short` is the quick form of `.ci/run --all`; `--only NAME,…` runs some of the
+// Wrong responses fail the run, and with `--check` missed targets do too;
+// `--short` is the quick form of `.ci/run --all`; `--only NAME,…` runs some of the
 // rows (those of rows.ts, and those of `further` below); `--write` puts the tables into the README.
 // `bench propagation` is in propagation.ts.
 
@@ -83,7 +84,7 @@ async function main(): Promise<number> {
     if (values.only?.split(',').every((name) => name in ownTables) === true) return values.check && !tablesPass ? 1 : 0;
     await using origin = await startOrigin(dir);
     const results = await contests(dir, origin, wanted);
-    if (short) await measureAgain(results, dir, origin);
+    if (short && values.check) await measureAgain(results, dir, origin);
     const upstreamPort = origin.port;
     const measured: Measured = {
       results,
@@ -109,7 +110,8 @@ async function main(): Promise<number> {
     console.log(`\n${verdictLines(verdicts, { loose: short })}`);
     const faults = results.flatMap((result) => result.faults);
     for (const fault of faults) console.log(`FAULT ${fault}`);
-    return values.check && (!tablesPass || faults.length > 0 || verdicts.some(({ passed }) => !passed)) ? 1 : 0;
+    const isMissed = !tablesPass || verdicts.some(({ passed }) => !passed);
+    return faults.length > 0 || (values.check && isMissed) ? 1 : 0;
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }

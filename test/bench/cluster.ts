@@ -88,12 +88,17 @@ async function runRows(dir: string, wanted: readonly string[]): Promise<number> 
   await using _pods = await Pod.start('0.0.0.0');
   const bench: Bench = { world: new World(client), server, kubeconfig, auditLog, command, short: values.short };
   const outcomes: [string, Outcome][] = [];
+  let isBroken = false;
   for (const [name, row] of Object.entries(rows)) {
     if (!wanted.includes(name)) continue;
     console.log(`row ${name}`);
-    const run = (): Promise<Outcome> => row(bench).catch((error: unknown) => broken(name, error));
+    const run = (): Promise<Outcome> =>
+      row(bench).catch((error: unknown) => {
+        isBroken = true;
+        return broken(name, error);
+      });
     let outcome = await run();
-    if (values.short && timed.has(name) && outcome.verdicts.some(({ passed }) => !passed)) {
+    if (values.short && values.check && timed.has(name) && outcome.verdicts.some(({ passed }) => !passed)) {
       console.log(`${lines(name, outcome)}\nrow ${name} once more`);
       outcome = await run();
     }
@@ -103,7 +108,7 @@ async function runRows(dir: string, wanted: readonly string[]): Promise<number> 
   if (values.write) keepFigures('cluster', `${preface()}\n\n${markdown(outcomes)}`);
   const missed = outcomes.flatMap(([, { verdicts }]) => verdicts).filter(({ passed }) => !passed);
   console.log(missed.length === 0 ? 'all bars are reached' : `${missed.length} bars are missed`);
-  return values.check && missed.length > 0 ? 1 : 0;
+  return isBroken || (values.check && missed.length > 0) ? 1 : 0;
 }
 
 /** A row that cannot be run is a bar that is missed. */
