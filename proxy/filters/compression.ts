@@ -8,7 +8,7 @@ import { compressibleTypes, matchContentTypes } from '#proxy/compression/content
 import { type Coding, negotiate } from '#proxy/compression/negotiate.ts';
 import { isEventStream } from '#proxy/exchange/event-stream.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { adjustValidators } from '#proxy/pipeline/content-fields.ts';
+import { adjustValidators, hasChangedCopy } from '#proxy/pipeline/content-fields.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { wrapResponseBody } from '#proxy/pipeline/transform.ts';
@@ -70,7 +70,7 @@ export class Compression {
     addVary(headers, 'Accept-Encoding');
     if (body === null || status === 206) return;
     // Servers that compare ETags as text do not recognize the weak form of their own.
-    if (method === 'GET' && status === 200 && hasCompressedCopy(headers, requestHeaders)) {
+    if (method === 'GET' && status === 200 && hasChangedCopy(headers, requestHeaders)) {
       body.cancel(null);
       Object.assign(response, notModified(headers));
       return adjustNotModified(headers, requestHeaders);
@@ -111,15 +111,10 @@ export class Compression {
   }
 }
 
-function hasCompressedCopy(headers: HeaderList, requestHeaders: HeaderList): boolean {
-  const etag = headers.get('etag');
-  return etag?.startsWith('"') === true && requestHeaders.getAll('if-none-match').join(',').includes(`W/${etag}`);
-}
-
 /** A 304 updates the fields of the response that the client has stored, so it must agree with them (RFC 9110 15.4.5). */
 function adjustNotModified(headers: HeaderList, requestHeaders: HeaderList): void {
   const etag = headers.get('etag');
-  const compressed = hasCompressedCopy(headers, requestHeaders);
+  const compressed = hasChangedCopy(headers, requestHeaders);
   if (compressed) adjustValidators(headers, 'weaken');
   // A strong ETag means that the client has the original bytes, which suit any Accept-Encoding.
   if (compressed || (headers.has('vary') && etag?.startsWith('"') !== true)) addVary(headers, 'Accept-Encoding');

@@ -234,10 +234,23 @@ function cookiesOf(headers: HeaderList, field: string): CookieObject[] {
 }
 
 /** What requests and responses have in common. */
+/** Stands for the body of a response that has not been read. Using it throws BodyNeeded. */
+export const unread = Buffer.alloc(0);
+
+export class BodyNeeded extends Error {
+  /** Those of the response. */
+  readonly headers: HeaderList;
+
+  constructor(headers: HeaderList) {
+    super('the body has not been read');
+    this.headers = headers;
+  }
+}
+
 abstract class MessageObject extends GoObject {
   readonly headers: HeaderList;
   /** Null if the template does not use it. */
-  readonly body: Buffer | null;
+  private readonly content: Buffer | null;
   private decoded: Buffer | null = null;
   /** By parser. A template may use a body many times, for example in a loop. */
   private results: Map<unknown, unknown> | null = null;
@@ -245,7 +258,12 @@ abstract class MessageObject extends GoObject {
   constructor(headers: HeaderList, body: Buffer | null) {
     super();
     this.headers = headers;
-    this.body = body;
+    this.content = body;
+  }
+
+  get body(): Buffer | null {
+    if (this.content === unread) throw new BodyNeeded(this.headers);
+    return this.content;
   }
 
   get text(): string {
@@ -269,7 +287,7 @@ abstract class MessageObject extends GoObject {
   }
 
   get length(): number {
-    return this.body?.length ?? Number(this.headers.get('content-length') ?? -1);
+    return (this.content === unread ? null : this.content)?.length ?? Number(this.headers.get('content-length') ?? -1);
   }
 }
 

@@ -2,11 +2,14 @@
 // uses them, up to 4 MiB each.
 
 import { ProxyError } from '#proxy/exchange/error.ts';
+import { isEventStream } from '#proxy/exchange/event-stream.ts';
+import { isGrpc } from '#proxy/exchange/grpc.ts';
 import { reject } from '#proxy/pipeline/answers.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/built-memory.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
-import { wholeRequest, wholeResponse } from '#proxy/pipeline/whole-body.ts';
+import { maxWholeBody, wholeRequest, wholeResponse } from '#proxy/pipeline/whole-body.ts';
 import { parsedOnce } from '#proxy/primitives/parsed-once.ts';
 import { Fault, TemplateError } from '#proxy/template/errors.ts';
 import { type Host, spentMemory, withMemory } from '#proxy/template/limits.ts';
@@ -14,7 +17,7 @@ import { type Output, type Template, type TemplateOptions, compileTemplate } fro
 import { fieldsOf } from '#proxy/template/uses.ts';
 import { type Dict, GoMap, setMember } from '#proxy/template/values.ts';
 import { keptOfParsing } from '#proxy/template/yaml.ts';
-import { ClientFault, RequestObject, ResponseObject } from './template-http.ts';
+import { BodyNeeded, ClientFault, RequestObject, ResponseObject, unread } from './template-http.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
 export type UseOutput = (output: Output) => ResultOrToken;
@@ -36,10 +39,24 @@ export class FilterTemplate {
     this.failing = options.keepsResponse ? keeping : replacing;
   }
 
+  /** For the filter's instance. Of another namespace the status counts too, because the client's conditions are not meant for it. */
+  readonly readsResponse = (namespace: string): boolean => {
+    const { responses, mentionsResponse, mentionsOthers } = this.compiled.bodies;
+    if (namespace === defaultNamespace) return mentionsResponse && responses?.has(namespace) !== false;
+    return mentionsOthers || (mentionsResponse && responses?.size !== 0);
+  };
+
   run(ctx: RequestContext, use: UseOutput): ResultOrToken {
     const { bodies } = this.compiled;
     const messages = bodies.reads ? wantedOf(ctx, bodies) : [];
     if (messages.length === 0) return this.finish(ctx, none, use);
+    const token = ctx.defer();
+    this.readAndFinish(ctx, messages, use);
+    return token;
+  }
+
+  /** A stream or a large response is only read once the template gets to its body. The template then runs again. */
+  private readAndFinish(ctx: RequestContext, messages: readonly Wanted[], use: UseOutput): void {
     const token = ctx.defer();
     readAll(messages, (error, read) => {
       if (ctx.aborted !== null) return;
@@ -47,11 +64,12 @@ export class FilterTemplate {
       try {
         result = error === null ? this.finish(ctx, read, use) : this.fail(ctx, error);
       } catch (thrown) {
-        return token.fail(thrown);
+        if (!(thrown instanceof BodyNeeded)) return token.fail(thrown);
+        const needed = messages.map((one) => (one.message.headers === thrown.headers ? { ...one, waits: false } : one));
+        return this.readAndFinish(ctx, needed, use);
       }
       if (typeof result === 'string') token.complete(result);
     });
-    return token;
   }
 
   private finish(ctx: RequestContext, bodies: Bodies, use: UseOutput): ResultOrToken {
@@ -201,6 +219,10 @@ interface BodyUse {
   /** Namespaces; null = all. */
   readonly requests: ReadonlySet<string> | null;
   readonly responses: ReadonlySet<string> | null;
+  /** It uses `.resp` or `.responses`. */
+  readonly mentionsResponse: boolean;
+  /** It uses `.responses`. */
+  readonly mentionsOthers: boolean;
 }
 
 const bodyFields = new Set(['RawBody', 'Body', 'JSONBody', 'YAMLBody']);
@@ -208,20 +230,25 @@ const bodyFields = new Set(['RawBody', 'Body', 'JSONBody', 'YAMLBody']);
 function bodiesOf({ tree }: Template): BodyUse {
   const requests = new Set<string>();
   const responses = new Set<string>();
-  for (const { names: path, fromRoot } of fieldsOf(tree)) {
+  const fields = fieldsOf(tree);
+  const uses = (name: string): boolean => fields.some(({ names: path }) => path.includes(name));
+  const mentions = { mentionsResponse: uses('resp') || uses('responses'), mentionsOthers: uses('responses') };
+  for (const { names: path, fromRoot } of fields) {
     if (!path.some((name) => bodyFields.has(name))) continue;
     const [first, second = ''] = path;
     if (fromRoot && first === 'req') requests.add('DEFAULT');
     else if (fromRoot && first === 'resp') responses.add('DEFAULT');
     else if (fromRoot && first === 'requests') requests.add(second);
     else if (fromRoot && first === 'responses') responses.add(second);
-    else if (!fromRoot || first !== 'data') return { reads: true, requests: null, responses: null };
+    else if (!fromRoot || first !== 'data') return { reads: true, requests: null, responses: null, ...mentions };
   }
-  return { reads: requests.size + responses.size > 0, requests, responses };
+  return { reads: requests.size + responses.size > 0, requests, responses, ...mentions };
 }
 
 interface Wanted {
   readonly message: Message;
+  /** It is not read until the template needs it. */
+  readonly waits: boolean;
   readonly read: (done: (error: ProxyError | null, data: Buffer) => void) => void;
 }
 
@@ -229,11 +256,12 @@ function wantedOf(ctx: RequestContext, { requests, responses }: BodyUse): Wanted
   const wanted: Wanted[] = [];
   for (const [namespace, message] of ctx.requests) {
     if (message.body === null || requests?.has(namespace) === false) continue;
-    wanted.push({ message, read: (done) => wholeRequest(message, done) });
+    wanted.push({ message, waits: false, read: (done) => wholeRequest(message, done) });
   }
   for (const [namespace, message] of ctx.responses) {
     if (message.body === null || responses?.has(namespace) === false) continue;
-    wanted.push({ message, read: (done) => wholeResponse(message, done) });
+    const waits = message.body.length > maxWholeBody || isEventStream(message.headers) || isGrpc(message.headers);
+    wanted.push({ message, waits, read: (done) => wholeResponse(message, done) });
   }
   return wanted;
 }
@@ -246,6 +274,10 @@ function readAll(wanted: readonly Wanted[], done: (error: ProxyError | null, bod
     if (one === undefined) return done(null, bodies);
     // A message may be in two namespaces.
     if (bodies.has(one.message)) return next(index + 1);
+    if (one.waits) {
+      bodies.set(one.message, unread);
+      return next(index + 1);
+    }
     one.read((error, data) => {
       if (error !== null) return done(error, bodies);
       bodies.set(one.message, data);

@@ -10,6 +10,7 @@ import type { FilterDefinition, FilterScope } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { type FlowNode, PipelineInstance, type PipelineParts, endOfFlow } from './instance.ts';
 import { type Branch, ParallelNode, branchFailed } from './parallel.ts';
+import { readersByNode } from './whole-response.ts';
 
 type NodeContent = PipelineContent['flow'][number];
 
@@ -78,12 +79,19 @@ export interface FlowKit {
 
 /** `flow` must have passed checkFlow(). */
 export function buildNodes(flow: readonly NodeContent[], kit: FlowKit): FlowNode[] {
-  return flow.map((node, index) => ({
+  const nodes = flow.map((node, index) => ({
     name: nodeName(node),
     namespace: namespaceOf(node),
     filter: node.parallel === undefined ? (kit.held.get(node.filter)?.instance ?? null) : buildParallel(node, kit),
     jumps: jumpsOf(flow, index, node.jumpIf),
   }));
+  const roles = flow.map(({ filter, parallel }) => (parallel ? 'branches' : kit.schemas.get(filter)?.role));
+  const readers = readersByNode(nodes, roles);
+  return nodes.map(({ name, namespace, filter, jumps }, index) => {
+    if (!(filter instanceof ParallelNode)) return { name, namespace, filter, jumps, readers: readers[index] };
+    filter.readers = readers[index] ?? [];
+    return { name, namespace, filter, jumps, readers: undefined };
+  });
 }
 
 function jumpsOf(

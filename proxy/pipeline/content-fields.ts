@@ -33,6 +33,12 @@ export function adjustValidators(headers: HeaderList, validators: Validators): v
   }
 }
 
+/** Whether the client has the weak form of the response's strong ETag, which it got with a changed body. */
+export function hasChangedCopy(headers: HeaderList, requestHeaders: HeaderList): boolean {
+  const etag = headers.get('etag');
+  return etag?.startsWith('"') === true && requestHeaders.getAll('if-none-match').join(',').includes(`W/${etag}`);
+}
+
 /** Removes digests and ETag, which describe the former bytes. */
 export function validTrailers(trailers: HeaderList | null): HeaderList | null {
   if (trailers === null || !staleTrailers.some((name) => trailers.has(name))) return trailers;

@@ -20,6 +20,7 @@ import type { PipelineTrace, TraceStep } from './trace.ts';
 import { readTraceContext, type TraceContext } from './trace-context.ts';
 import { processNow } from './clock.ts';
 import type { AttemptSpan, RequestTrace } from './request-trace.ts';
+import { noReaders, type Reader } from './whole-response.ts';
 
 export const defaultNamespace = 'DEFAULT';
 
@@ -65,6 +66,8 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   arrival: Arrival | null = null;
   cacheOffer: RequestContext['cacheOffer'] = null;
+  /** Nodes that follow the running flow: those after a branch, or in the pipeline that runs after that of the route. */
+  laterReaders: readonly Reader[] = noReaders;
   /** Set by the request path. */
   trace: RequestTrace | null = null;
   /** Set by the MQTT broker's hooks. */

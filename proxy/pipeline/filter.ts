@@ -219,6 +219,11 @@ export interface FilterInstance extends HasStates {
   /** Where only the instance knows them: the legal keys of `jumpIf` beside ``. */
   readonly results?: readonly string[];
   handle(ctx: RequestContext): HandleResult;
+  /**
+   * Whether it reads the response in `namespace` when it runs in `own`. The server is then asked for all of it, without the
+   * client's HEAD, range and conditions.
+   */
+  readsResponse?(namespace: string, own: string): boolean;
   /** Takes over state of the instance that had this name and kind in the version before. */
   inherit?(previous: FilterInstance): void;
   /** It has gone live. An instance of a change that was given up is disposed of without this. */

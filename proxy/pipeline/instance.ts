@@ -15,6 +15,7 @@ import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { misuse } from './misuse.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
+import { askForWhole, isRead, type Reader } from './whole-response.ts';
 
 /** Index that stands for the end of the flow by END. */
 export const endOfFlow = -1;
@@ -26,6 +27,8 @@ export interface FlowNode {
   readonly filter: FilterInstance | null;
   /** Result → index of a later node, or `endOfFlow`; null when nothing is mapped. */
   readonly jumps: ReadonlyMap<string, number> | null;
+  /** Later nodes that may read the response to its request. Absent if the request is left alone at this node. */
+  readonly readers?: readonly Reader[] | undefined;
 }
 
 export interface PipelineParts {
@@ -49,7 +52,7 @@ export class PipelineInstance implements RunningFlow {
   readonly caches: boolean;
   /** Exposed so that the next instance can reuse them. */
   readonly filters: readonly HeldFilter[];
-  private readonly nodes: readonly FlowNode[];
+  readonly nodes: readonly FlowNode[];
   private readonly now: () => number;
   private holders = 1;
 
@@ -114,6 +117,7 @@ export class PipelineInstance implements RunningFlow {
       if (node.filter === null) return finish(ctx, 'ended');
       ctx.namespace = node.namespace;
       ctx.node = index;
+      if (node.readers !== undefined) serveReaders(ctx, node.readers);
       ctx.handling = true;
       let result: string | Promise<string> | Deferred;
       try {
@@ -178,6 +182,13 @@ export class PipelineInstance implements RunningFlow {
     ctx.answer = { status: error.status, reason: '', headers: new HeaderList(), body: null };
     finish(ctx, ctx.aborted === null ? 'failed' : 'aborted');
   }
+}
+
+function serveReaders(ctx: Context, readers: readonly Reader[]): void {
+  const { laterReaders } = ctx;
+  if (readers.length === 0 && laterReaders.length === 0) return;
+  const { request, namespace } = ctx;
+  if (request !== null && (isRead(readers, namespace) || isRead(laterReaders, namespace))) askForWhole(request);
 }
 
 /** Whatever the node still does has no effect on the flow. */

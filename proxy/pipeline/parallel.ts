@@ -9,6 +9,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Context, FlowEnd } from './context.ts';
 import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult } from './filter.ts';
 import type { PipelineInstance } from './instance.ts';
+import { isRead, noReaders, type Reader } from './whole-response.ts';
 
 /** The only result of the node, other than ``. */
 export const branchFailed = 'branchFailed';
@@ -27,6 +28,8 @@ export interface ParallelParts {
 }
 
 export class ParallelNode implements FilterInstance {
+  /** Later nodes, which may read the responses of the branches. */
+  readers: readonly Reader[] = noReaders;
   private readonly parts: ParallelParts;
 
   constructor(parts: ParallelParts) {
@@ -34,7 +37,11 @@ export class ParallelNode implements FilterInstance {
   }
 
   handle(ctx: Context): HandleResult {
-    return new ParallelRun(this.parts, ctx).begin();
+    return new ParallelRun(this.parts, ctx).begin([...this.readers, ...ctx.laterReaders]);
+  }
+
+  readsResponse(namespace: string): boolean {
+    return this.parts.branches.some(({ flow }) => isRead(flow.nodes, namespace));
   }
 }
 
@@ -56,8 +63,9 @@ class ParallelRun implements AbortListener {
     this.contexts = parts.branches.map(({ namespaces }) => ctx.fork(namespaces));
   }
 
-  begin(): HandleResult {
+  begin(readers: readonly Reader[]): HandleResult {
     const { branches, timeoutMs, timer } = this.parts;
+    for (const context of this.contexts) context.laterReaders = readers;
     for (const [index, { flow }] of branches.entries()) flow.run(this.contexts[index] as Context, this.ended);
     if (this.running > 0 && timeoutMs > 0) this.stopTimer = timer(timeoutMs, () => this.expire(timeoutMs));
     return this.turn;

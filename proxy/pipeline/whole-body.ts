@@ -17,8 +17,9 @@ export function wholeRequest(request: PipelineRequest, done: WholeBodyDone, limi
   whole(request, limit, done);
 }
 
-/** Over the bound: UpstreamTooLarge, 500. */
+/** Over the bound: UpstreamTooLarge, 500. What follows a 101 is no body, and is left alone. */
 export function wholeResponse(response: PipelineResponse, done: WholeBodyDone, limit: number = maxWholeBody): void {
+  if (response.status === 101) return done(null, empty);
   whole(response, limit, (error, data) => {
     const tooLarge = error !== null && error.code === 'PayloadTooLarge';
     done(tooLarge ? new ProxyError('UpstreamTooLarge', error.message) : error, data);
@@ -33,8 +34,9 @@ export function replaceRequestBody(request: PipelineRequest, data: Buffer): void
   replaceBody(request, data, fieldsOfBody);
 }
 
-/** The same for a response. One that was a part of something (206) is whole now. */
+/** The same for a response. One that was a part of something (206) is whole now. A 101 keeps its tunnel. */
 export function replaceResponseBody(response: PipelineResponse, data: Buffer): void {
+  if (response.status === 101) return;
   replaceBody(response, data, fieldsOfResponseBody);
   if (response.status !== 206) return;
   response.status = 200;

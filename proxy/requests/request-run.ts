@@ -243,6 +243,7 @@ export class RequestRun {
   private runStage(stage: Stage, pipeline: PipelineInstance | null): void {
     this.stage = stage;
     if (this.ctx === null || pipeline === null) return this.finish();
+    if (this.after !== null) this.ctx.laterReaders = stage === 'after' ? [] : this.after.nodes;
     pipeline.run(this.ctx, this.stageDone);
   }
 

@@ -1,14 +1,19 @@
 // BodyReplacer: asks the server for an uncompressed response, and replaces texts in it when the flow has ended.
 
 import { matchContentTypes } from '#proxy/compression/content-types.ts';
+import { adjustValidators, hasChangedCopy } from '#proxy/pipeline/content-fields.ts';
 import { defineFilter, type PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { transformResponse } from '#proxy/pipeline/transform.ts';
 import { forJson, forMarkup } from '#proxy/variables/bytes.ts';
-import { compileText } from '#proxy/variables/text.ts';
+import { compileText, variablesIn } from '#proxy/variables/text.ts';
 import { type Variables, variablesOf } from '#proxy/variables/variables.ts';
 import { Compression, postponeCompression } from '../compression.ts';
 import { Replacer } from './replacer.ts';
 import { bodyReplacerSchema } from './schema.ts';
+
+/** Variables that have the same value whenever a URL is requested. */
+const ofUrl =
+  /^(?:(?:best_)?http_host|host|server_(?:name|port)|(?:pass_access_)?scheme|https|(?:document_|(?:escaped_)?request_)?uri|(?:is_)?args|query_string|arg_.+|literal_dollar)$/;
 
 export const bodyReplacer = defineFilter({
   schema: bodyReplacerSchema,
@@ -20,13 +25,20 @@ export const bodyReplacer = defineFilter({
       json: compileText(one.with, forJson),
       markup: compileText(one.with, forMarkup),
     }));
+    // With a nonce, for example, the page differs each time although the server's is unchanged.
+    const varies = spec.replacements.some((one) =>
+      variablesIn(`${one.text} ${one.with}`).some((name) => !ofUrl.test(name)),
+    );
     const replace = (response: PipelineResponse, variables: Variables): void => {
       const type = response.headers.get('content-type') ?? '';
+      // A 304 seldom has a type. The client's weak ETag shows that its copy was changed.
+      if (response.status === 304 && hasChangedCopy(response.headers, variables.request.headers))
+        adjustValidators(response.headers, 'weaken');
       if (!hasType(type)) return;
       if ((response.headers.get('content-encoding') ?? 'identity') !== 'identity') return scope.count('encoded');
       const format = /json/i.test(type) ? 'json' : 'markup';
       const replacements = rules.map((rule) => ({ text: rule.text(variables), with: rule[format](variables) }));
-      transformResponse(response, new Replacer(replacements, spec.once));
+      transformResponse(response, new Replacer(replacements, spec.once), varies ? 'drop' : 'weaken');
     };
     return {
       handle(ctx) {
@@ -35,6 +47,11 @@ export const bodyReplacer = defineFilter({
         const variables = variablesOf(ctx, request);
         const accepted = request.headers.getAll('accept-encoding');
         request.headers.delete('accept-encoding');
+        if (varies && request.method === 'GET' && (request.headers.get('accept') ?? '').split(',').some(hasType)) {
+          // The client may have a copy with validators from before this filter.
+          request.headers.delete('if-none-match');
+          request.headers.delete('if-modified-since');
+        }
         // Response work runs in reverse order, so compression comes last and sees the header again.
         postponeCompression(ctx, request);
         compression?.enable(ctx);

@@ -30,12 +30,15 @@ export const custom = defineFilter({
         add();
       };
       const own = readFilter(await definition.create(readSpec(fields, spec.spec), { name: scope.name, count }));
-      return new CustomInstance(own, { spec, scope, file, results });
+      return new CustomInstance(own, { spec, scope, file, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
       throw placed(error, name, file);
     }
   },
 });
+
+/** What a module does is only known when it runs, which is too late to ask the server for a whole response. */
+const bodyCall = /\.(?:text|bytes)\(\)/;
 
 const forgottenReturn = new Error(
   "`handle` called `ctx.respond` but returned nothing, so the next filter runs; write `return ctx.respond(…)`, or return '' if that is intended",
@@ -46,6 +49,7 @@ interface Surroundings {
   readonly scope: FilterScope;
   readonly file: string;
   readonly results: readonly string[];
+  readonly readsBodies: boolean;
 }
 
 class CustomInstance implements FilterInstance {
@@ -55,10 +59,12 @@ class CustomInstance implements FilterInstance {
   private readonly module: string;
   private readonly file: string;
   private readonly timeoutMs: number;
+  private readonly readsBodies: boolean;
   private readonly endReports: () => void;
   private readonly warn: (error: unknown) => void;
 
-  constructor(own: Filter, { spec, scope, file, results }: Surroundings) {
+  constructor(own: Filter, { spec, scope, file, results, readsBodies }: Surroundings) {
+    this.readsBodies = readsBodies;
     this.own = own;
     this.scope = scope;
     this.module = moduleName(spec.module);
@@ -68,6 +74,10 @@ class CustomInstance implements FilterInstance {
     this.endReports = reportRejections({ file, report: (error) => trouble(this.placed(error)) });
     this.warn = scope.trouble(this.module, 'a custom filter has a bug');
     this.results = [...customSchema.results, ...results];
+  }
+
+  readsResponse(namespace: string, own: string): boolean {
+    return this.readsBodies && namespace === own;
   }
 
   handle(ctx: Parameters<FilterInstance['handle']>[0]): string | Promise<string> {

@@ -11,6 +11,7 @@ export const dataBuilder = defineFilter({
   create(spec, scope) {
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
     return {
+      readsResponse: template.readsResponse,
       handle(ctx) {
         return template.run(ctx, ({ text, inserted }) => {
           setMember(ctx.data, spec.dataKey, parseYaml(text, { inserted }));

@@ -15,6 +15,8 @@ export const fallback = defineFilter({
       handle(ctx) {
         const { response } = ctx;
         if (response === null) return 'responseNotFound';
+        // First, because a 101 would keep its tunnel.
+        response.status = 200;
         replaceResponseBody(response, body);
         response.status = mockCode;
         response.reason = '';

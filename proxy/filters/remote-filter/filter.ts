@@ -30,7 +30,10 @@ export const remoteFilter = defineFilter({
       { timeoutMs: durationMs(spec.timeout) || usualTimeoutMs, insecure: spec.insecureSkipVerify },
       scope,
     );
-    return { handle: (ctx) => (ctx.request === null ? '' : remote.handle(ctx, ctx.request)) };
+    return {
+      readsResponse: (namespace, own) => namespace === own,
+      handle: (ctx) => (ctx.request === null ? '' : remote.handle(ctx, ctx.request)),
+    };
   },
 });
 

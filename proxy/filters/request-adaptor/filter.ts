@@ -53,6 +53,10 @@ class RequestAdaptor implements FilterInstance {
     this.signer = sign === undefined ? null : signerOf(sign, scope);
   }
 
+  readsResponse(namespace: string): boolean {
+    return this.template?.readsResponse(namespace) === true;
+  }
+
   handle(ctx: RequestContext): HandleResult {
     const { request } = ctx;
     if (request === null) return '';

@@ -26,6 +26,7 @@ export const requestBuilder = defineFilter({
     if (sourceNamespace !== '') return { handle: (ctx) => copy(ctx, sourceNamespace, scope) };
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
     return {
+      readsResponse: template.readsResponse,
       handle(ctx) {
         return template.run(ctx, (output) => {
           const request = build(output, scope);

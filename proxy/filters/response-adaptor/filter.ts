@@ -22,6 +22,7 @@ export const responseAdaptor = defineFilter({
     const changesNow =
       Boolean(changes.header ?? changes.body ?? template) || Boolean(spec.compress) || Boolean(spec.decompress);
     return {
+      ...(template === null ? {} : { readsResponse: template.readsResponse }),
       handle(ctx) {
         const { response, request } = ctx;
         if (onResponse !== undefined) {

@@ -25,6 +25,7 @@ export const responseBuilder = defineFilter({
     }
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: false }, scope);
     return {
+      readsResponse: template.readsResponse,
       handle(ctx) {
         return template.run(ctx, (output) => {
           ctx.response = build(output);

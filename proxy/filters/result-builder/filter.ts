@@ -10,6 +10,7 @@ export const resultBuilder = defineFilter({
   create(spec, scope) {
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
     return {
+      readsResponse: template.readsResponse,
       handle(ctx) {
         return template.run(ctx, ({ text }) => {
           const plain = text.trim();

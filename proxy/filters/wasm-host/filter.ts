@@ -104,6 +104,10 @@ class WasmHost implements FilterInstance {
     if (this.source.program === null && previous instanceof WasmHost) this.former = previous.program();
   }
 
+  readsResponse(namespace: string, own: string): boolean {
+    return namespace === own && this.program()?.readsResponseBody === true;
+  }
+
   handle(ctx: RequestContext): ResultOrToken {
     const program = this.program();
     if (program === null) return this.unavailable(ctx, 'the module has not been fetched yet');
