@@ -114,7 +114,11 @@ describe('an origin that refuses an upload and closes without reading the rest',
     const { port } = await gatewayTo(scheme, refuse(said));
     const session = connectHttp2(`http://127.0.0.1:${port}`, { maxSessionMemory: 1000 });
     open.defer(() => session.destroy());
-    for (let time = 0; time < 10; time++) expect(await upload2(session)).toBe('413 too much');
+    // Each upload is reset only after a second, so they run side by side: twice, to see that the connection goes on.
+    for (let time = 0; time < 2; time++) {
+      const answers = await Promise.all(Array.from({ length: 5 }, () => upload2(session)));
+      expect(new Set(answers)).toEqual(new Set(['413 too much']));
+    }
   });
 
   it('is heard when its answer ends with the connection', async () => {
@@ -314,13 +318,14 @@ describe('a refusal of the gateway itself', () => {
 
   it.each(['http', 'https'] as const)('is the last word on a connection of HTTP/2: %s', async (scheme) => {
     const port = await place(scheme);
-    for (let time = 0; time < 5; time++) {
+    const uploads = Array.from({ length: 5 }, async () => {
       const session = connectHttp2(`${scheme}://127.0.0.1:${port}`, {
         maxSessionMemory: 1000,
         rejectUnauthorized: false,
       });
       open.defer(() => session.destroy());
       expect(await upload2(session)).toBe('413 too much');
-    }
+    });
+    await Promise.all(uploads);
   });
 });
