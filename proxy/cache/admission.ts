@@ -4,8 +4,16 @@
 import { isEventStream } from '#proxy/exchange/event-stream.ts';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { type Directives, directivesOf, etagOf, membersOf, millisecondsOf, noDirectives } from './fields.ts';
-import { cacheableByDefault, freshnessOf, type Timing } from './freshness.ts';
+import {
+  cdnDirectivesOf,
+  type Directives,
+  directivesOf,
+  etagOf,
+  membersOf,
+  millisecondsOf,
+  noDirectives,
+} from './fields.ts';
+import { cacheableByDefault, type Control, freshnessOf, type Timing } from './freshness.ts';
 import type { CachePolicy } from './policy.ts';
 import type { StoredResponse } from './records.ts';
 import type { CacheRequest } from './request.ts';
@@ -19,7 +27,6 @@ export type Refusal =
   | 'cookie'
   | 'set-cookie'
   | 'vary'
-  | 'invalid-age'
   | 'stream'
   | 'too-large'
   | 'no-lifetime'
@@ -61,16 +68,16 @@ const fixedFields: ReadonlySet<string> = new Set([
 export function admit(head: ResponseHead, length: number, circumstances: Circumstances): Admitted | Refusal {
   const { personal, policy, timing } = circumstances;
   const { status, reason, headers } = head;
-  const directives = policy.ignoreServerCacheControl ? noDirectives : directivesOf(headers);
-  const refusal = refusalOf(head, directives, policy);
+  const control = controlOf(headers, policy);
+  const refusal = refusalOf(head, control.directives, policy);
   if (refusal !== null) return refusal;
-  const isPublic = directives.has('public') || (millisecondsOf(directives.get('s-maxage')) ?? 0) > 0;
+  const isPublic = !policy.ignoreServerCacheControl && [control.directives, directivesOf(headers)].some(isForAll);
   if (personal !== '' && !isPublic) return personal;
   if (length > policy.maxEntryBytes) return 'too-large';
   const vary = membersOf(headers, 'vary').map((name) => name.toLowerCase());
   if (vary.some((name) => !/^[\w.-]+$/.test(name))) return 'vary';
   if (headers.has('content-encoding')) vary.push('accept-encoding');
-  const freshness = freshnessOf(head, directives, circumstances);
+  const freshness = freshnessOf(head, control, circumstances);
   if (freshness === null) return 'no-lifetime';
   const usableUntil = freshness.expiresAt + Math.max(freshness.staleIfError, freshness.staleWhileRevalidate);
   if (usableUntil <= timing.receivedAt && etagOf(headers) === null && !headers.has('last-modified')) return 'expired';
@@ -92,6 +99,24 @@ export function admit(head: ResponseHead, length: number, circumstances: Circums
   };
 }
 
+function controlOf(headers: HeaderList, policy: CachePolicy): Control {
+  if (policy.ignoreServerCacheControl) return { directives: noDirectives, areExclusive: true };
+  const targeted = cdnDirectivesOf(headers);
+  if (targeted !== null) return { directives: targeted, areExclusive: true };
+  // A mistake in the syntax must not hide that the response is private.
+  const invalid = directivesOf(headers, 'cdn-cache-control');
+  return { directives: forbidsSharing(invalid) ? invalid : directivesOf(headers), areExclusive: false };
+}
+
+function forbidsSharing(directives: Directives): boolean {
+  return directives.has('private') || directives.has('no-store');
+}
+
+function isForAll(directives: Directives): boolean {
+  const isMarked = directives.has('public') || (millisecondsOf(directives.get('s-maxage')) ?? 0) > 0;
+  return isMarked && !forbidsSharing(directives);
+}
+
 function refusalOf({ status, headers }: ResponseHead, directives: Directives, policy: CachePolicy): Refusal | null {
   if (neverStored.has(status) || policy.codes?.has(status) === false) return 'status';
   if (directives.has('must-understand') && !cacheableByDefault.has(status)) return 'status';
@@ -99,7 +124,6 @@ function refusalOf({ status, headers }: ResponseHead, directives: Directives, po
   // `no-cache="X-Token"` names fields that no other client may get.
   if (directives.has('private') || (directives.get('no-cache') ?? '') !== '') return 'private';
   if (headers.getAll('set-cookie').some((cookie) => !policy.ignoresCookie(cookie))) return 'set-cookie';
-  if (headers.has('age') && millisecondsOf(headers.getAll('age').join(',')) === null) return 'invalid-age';
   return isEventStream(headers) ? 'stream' : null;
 }
 

@@ -31,6 +31,8 @@ interface Occasion {
 /** How long a fetch may continue without a client. */
 const unattendedMs = 60_000;
 const unwanted = new ProxyError('ClientAbort', 'no client waits for the response');
+/** The part of `maxWait` for which others wait once the body has begun. Its first client is already reading it. */
+const bodyShare = 1 / 20;
 /** RFC 5861 4. */
 const serverErrors: ReadonlySet<number> = new Set([500, 502, 503, 504]);
 
@@ -62,7 +64,7 @@ export class Fetch extends Forward {
   start(): void {
     const { cache, request } = this.lookup;
     if (this.occasion.inBackground) this.continueUnattended();
-    else if (this.hasLease) this.timers?.push(cache.scope.timer(cache.policy.maxWait, () => this.expireLease()));
+    this.limitLease(cache.policy.maxWait);
     this.call = cache.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this);
   }
 
@@ -188,6 +190,7 @@ export class Fetch extends Forward {
       },
     });
     body.start(this.recording);
+    this.limitLease(this.lookup.cache.policy.maxWait * bodyShare);
   }
 
   private respond(head: ResponseHead, body: Body | null, parameters: string): void {
@@ -232,6 +235,11 @@ export class Fetch extends Forward {
     for (const cancel of this.timers ?? []) cancel();
     this.timers = null;
     this.releaseLease();
+  }
+
+  private limitLease(ms: number): void {
+    if (!this.hasLease || this.occasion.inBackground) return;
+    this.timers?.push(this.lookup.cache.scope.timer(ms, () => this.expireLease()));
   }
 
   private expireLease(): void {

@@ -22,13 +22,16 @@ it('derives finite times from any headers, and never overlooks `private`', () =>
     ' ',
     '=',
     '-',
+    ';',
+    '(',
+    ')',
     '1',
     'e',
     '9'.repeat(400),
     '\xff',
   );
   const field = fc.tuple(
-    fc.constantFrom('Cache-Control', 'Age', 'Expires', 'Date', 'ETag', 'Vary'),
+    fc.constantFrom('Cache-Control', 'CDN-Cache-Control', 'Age', 'Expires', 'Date', 'ETag', 'Vary'),
     fc.string({ unit }),
   );
   const timing = { sentAt: 0, receivedAt: 1, wallClock: 1e12 };
@@ -39,7 +42,7 @@ it('derives finite times from any headers, and never overlooks `private`', () =>
       const verdict = admit(head, 0, circumstances);
       // Records are stored as JSON, which has neither NaN nor Infinity.
       expect(JSON.parse(JSON.stringify(verdict))).toEqual(verdict);
-      head.headers.append('Cache-Control', 'private');
+      head.headers.append(head.headers.has('cdn-cache-control') ? 'CDN-Cache-Control' : 'Cache-Control', 'private');
       expect(admit(head, 0, circumstances)).toBe('private');
     }),
     { numRuns: 1000 },

@@ -24,6 +24,34 @@ export function directivesOf(headers: HeaderList, name = 'cache-control'): Direc
   return directives;
 }
 
+const key = '[a-z*][a-z\\d_.*-]*';
+const bareItem = String.raw`(?:-?\d{1,15}(?:\.\d{1,3})?|"(?:[ !#-[\]-~]|\\["\\])*"|[a-z*][\w!#$%&'*+.^\x60|~:/-]*|:[a-z\d+/=]*:|\?[01])`;
+const parameters = `(?:; *${key}(?:=${bareItem})?)*`;
+const innerList = String.raw`\((?: *${bareItem}${parameters}(?=[ )]))* *\)`;
+/** A member of a Structured Fields dictionary (RFC 8941 3.2), with the comma after it. */
+const member = new RegExp(`(${key})(?:=(${bareItem}|${innerList}))?${parameters}(?:[ \\t]*,[ \\t]*(?!$)|$)`, 'gy');
+const inSeconds: ReadonlySet<string> = new Set(['max-age', 's-maxage', 'stale-while-revalidate', 'stale-if-error']);
+
+/** CDN-Cache-Control, in any case. Null if it is absent, empty or invalid, so that Cache-Control applies (RFC 9213 2.2). */
+export function cdnDirectivesOf(headers: HeaderList): Directives | null {
+  const field = headers.getAll('cdn-cache-control').join(',').toLowerCase();
+  if (field === '') return null;
+  const directives = new Map<string, string>();
+  let length = 0;
+  for (const [text, name = '', value = '?1'] of field.matchAll(member)) {
+    if (inSeconds.has(name) && millisecondsOf(value) === null) return null;
+    if (value === '?0') directives.delete(name);
+    else directives.set(name, value === '?1' ? '' : value);
+    length += text.length;
+  }
+  return length === field.length ? directives : null;
+}
+
+/** In milliseconds. The first value counts, and an invalid one is ignored (RFC 9111 5.1). */
+export function ageOf(headers: HeaderList): number | null {
+  return millisecondsOf(headers.get('age')?.split(/[,;]/, 1)[0]?.trim());
+}
+
 /** Converts delta-seconds; null if absent or invalid. */
 export function millisecondsOf(seconds: string | undefined): number | null {
   return seconds !== undefined && /^\d+$/.test(seconds) ? Math.min(Number(seconds), mostSeconds) * 1000 : null;

@@ -2,7 +2,7 @@
 
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
-import { type Directives, millisecondsOf, timeOf } from './fields.ts';
+import { ageOf, type Directives, millisecondsOf, timeOf } from './fields.ts';
 import type { CachePolicy } from './policy.ts';
 import type { Freshness } from './records.ts';
 
@@ -17,19 +17,27 @@ export interface Timing {
 /** RFC 9110 15.1. */
 export const cacheableByDefault: ReadonlySet<number> = new Set([200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 501]);
 
+/** What the server tells this cache. */
+export interface Control {
+  readonly directives: Directives;
+  /** They replace Expires and Pragma too. */
+  readonly areExclusive: boolean;
+}
+
 /** Null if neither the server nor the policy gives the response a lifetime. */
 export function freshnessOf(
   { status, headers }: ResponseHead,
-  directives: Directives,
+  control: Control,
   { policy, timing }: { readonly policy: CachePolicy; readonly timing: Timing },
 ): Freshness | null {
+  const { directives } = control;
   const { sentAt, receivedAt, wallClock } = timing;
   const date = timeOf(headers.get('date')) ?? wallClock;
-  const stated = policy.ignoreServerCacheControl ? null : statedLifetime(headers, directives, date);
+  const stated = statedLifetime(headers, control, date);
   const expiration = status < 400 ? policy.expiration : policy.errorExpiration;
   if (stated === null && (expiration <= 0 || !(policy.codes ?? cacheableByDefault).has(status))) return null;
   // Without Age the response is first-hand: the time that the server took to render it is not part of its age.
-  const statedAge = millisecondsOf(headers.get('age'));
+  const statedAge = ageOf(headers);
   // Date is rounded down to seconds, which would otherwise take up to a second from `max-age=1`.
   const age = Math.max(wallClock - date - 999, statedAge === null ? 0 : statedAge + receivedAt - sentAt);
   const left = Math.min(stated === null ? expiration : stated - age, policy.maxExpiration);
@@ -49,10 +57,11 @@ export function freshnessOf(
 }
 
 /** An invalid lifetime is 0. */
-function statedLifetime(headers: HeaderList, directives: Directives, date: number): number | null {
+function statedLifetime(headers: HeaderList, { directives, areExclusive }: Control, date: number): number | null {
   if (directives.has('no-cache')) return 0;
   const maxAge = directives.get('s-maxage') ?? directives.get('max-age');
   if (maxAge !== undefined) return millisecondsOf(maxAge) ?? 0;
+  if (areExclusive) return directives.has('must-revalidate') ? 0 : null;
   if (headers.has('expires')) return Math.max(0, (timeOf(headers.getAll('expires').join(',')) ?? date) - date);
   return directives.has('must-revalidate') || headers.get('pragma')?.toLowerCase() === 'no-cache' ? 0 : null;
 }

@@ -34,7 +34,7 @@ export const memoryCacheSchema = z
       'How long an expired response is served if the server fails, unless the server states it.',
     ).optional(),
     maxWait: durationField(
-      'How long requests wait for a response that is already being fetched. Default: 10s; 0s disables waiting.',
+      'How long requests wait for a response that is already being fetched; a twentieth of it once the body has begun. Default: 10s; 0s disables waiting.',
     ).optional(),
     keyHeaders: list(
       headerName('A header name.'),
@@ -45,7 +45,7 @@ export const memoryCacheSchema = z
     ignoreCookies: list(namePattern, 256, 'Cookies that do not affect the response.').optional(),
     ignoreClientCacheControl: flag('Ignores `Cache-Control` and `Pragma` of requests.').optional(),
     ignoreServerCacheControl: flag(
-      'Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.',
+      'Uses `expiration` whatever `Cache-Control`, `CDN-Cache-Control` and `Expires` of the response say, including `private`.',
     ).optional(),
     shareAuthenticated: flag(
       'Shares responses among the users that a filter has authenticated, even without `public`.',

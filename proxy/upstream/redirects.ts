@@ -3,6 +3,7 @@
 
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { UpstreamEvent } from '#proxy/contract/upstream-events.ts';
+import { forbidStoring } from '#proxy/exchange/no-store.ts';
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/exchange/exchange.ts';
 import { CallbackRelay } from './callback-relay.ts';
@@ -108,7 +109,7 @@ class RedirectedCall extends CallbackRelay implements UpstreamCall {
     const next = this.followed < redirects.limit ? redirects.next(request, head) : null;
     if (next === null || call === null) {
       // Caches would store the response under the first URL, such as `/me` for `/users/7`.
-      if (this.temporary) head.headers.set('Cache-Control', 'no-store');
+      if (this.temporary) forbidStoring(head.headers);
       if (this.followed > 0) this.resolveLocation(head);
       this.callbacks.head(head, body);
       return;
@@ -116,7 +117,9 @@ class RedirectedCall extends CallbackRelay implements UpstreamCall {
     const { status, headers } = head;
     this.followed++;
     redirects.sender.count('redirect_followed');
-    this.temporary ||= (status !== 301 && status !== 308) || headers.has('cache-control') || headers.has('vary');
+    this.temporary ||=
+      (status !== 301 && status !== 308) ||
+      ['cache-control', 'cdn-cache-control', 'vary'].some((name) => headers.has(name));
     this.repeated({ endpoint: call.endpoint, status, error: null, wait: 0 });
     discardAnswer(call, request, body);
     this.request = next;

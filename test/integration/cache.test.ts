@@ -31,6 +31,7 @@ beforeAll(async () => {
           staleIfError: '1h',
         },
       },
+      patient: { memoryCache: { maxWait: '1h' } },
       hasty: { memoryCache: { maxWait: '10ms' } },
       rewritten: {
         before: [{ name: 'adapt', kind: 'RequestAdaptor', host: 'inner.test', path: { addPrefix: '/v2' } }],
@@ -81,6 +82,13 @@ describe('a fresh response', () => {
     expect((await page.send('HEAD')).headers.get('content-length')).toEqual(['1']);
     expect(page.requests).toHaveLength(1);
   });
+
+  it.each([['soon'], ['-7200'], ['7200.0'], ['0, 7200'], [['0', '7200']], ['60, 60']])(
+    'stays so with the Age %j',
+    async (age) => {
+      expect(await bodies(site.page(counting({ ...fresh, Age: age })), '', '')).toBe('1 1');
+    },
+  );
 
   it('to HEAD is not used for GET', async () => {
     const page = site.page(counting());
@@ -133,6 +141,46 @@ describe('a fresh response', () => {
     const hit = await site.world.get(site.port, `${page.path}?utm_source=mail`);
     expect([hit.body, hit.headers.has('set-cookie')]).toEqual(['1', false]);
     expect((await site.world.get(site.port, `${page.path}?utm_source=mail;id=2`)).body).toBe('4');
+  });
+});
+
+describe('CDN-Cache-Control', () => {
+  it.each<[string | string[], OutgoingHttpHeaders, string]>([
+    ['max-age=600', {}, '1 1'],
+    ['max-age=600', { 'Cache-Control': 'no-store', Expires: '0', Pragma: 'no-cache' }, '1 1'],
+    [['x=(a "b,c";d=?0);e, max-age=0', 'Max-Age=99999999999;f=1.5, no-store=?0'], {}, '1 1'],
+    ['max-age=600', { Age: 700 }, '1 2'],
+    ['max-age=0', fresh, '1 2'],
+    ['private', fresh, '1 2'],
+    ['no-cache', fresh, '1 2'],
+    ['no-store', fresh, '1 2'],
+    ['other', { ...fresh, Expires: 'Fri, 01 Jan 2100 00:00:00 GMT' }, '1 2'],
+    ['', fresh, '1 1'],
+    ['max-age=0,', fresh, '1 1'],
+    ['max-age=600, &', { 'Cache-Control': 'no-store' }, '1 2'],
+    ['max-age="600"', { 'Cache-Control': 'no-store' }, '1 2'],
+    ['max-age =600', {}, '1 2'],
+    ['private max-age=600', fresh, '1 2'],
+  ])('%j with %j gives the responses %s', async (field, headers, expected) => {
+    expect(await bodies(site.page(counting({ ...headers, 'CDN-Cache-Control': field })), '', '')).toBe(expected);
+  });
+
+  it.each([
+    ['max-age=600', 'max-age=600', '1 2'],
+    ['max-age=600', 'private, s-maxage=600', '1 2'],
+    ['max-age=600', 'public', '1 1'],
+    ['public, max-age=600', 'no-cache', '1 1'],
+    ['private', 'public, max-age=600', '1 2'],
+  ])('%j with Cache-Control %j gives two users the responses %s', async (field, control, expected) => {
+    const page = site.page(counting({ 'CDN-Cache-Control': field, 'Cache-Control': control }));
+    expect(await bodies(page, 'Cookie: id=1', 'Cookie: id=2')).toBe(expected);
+  });
+
+  it('is passed on, and ignored with ignoreServerCacheControl', async () => {
+    const page = site.page(counting({ 'CDN-Cache-Control': 'no-store' }), 'bucket');
+    await page.get();
+    const { body, headers } = await page.get();
+    expect([body, headers.get('cdn-cache-control')]).toEqual(['1', ['no-store']]);
   });
 });
 
@@ -250,8 +298,8 @@ describe('bad responses', () => {
   it.each<[OutgoingHttpHeaders, string]>([
     [{ Vary: '*' }, 'vary'],
     [{ Vary: 'Cookie; Accept' }, 'vary'],
-    [{ Age: '-5' }, 'invalid-age'],
-    [{ Age: 'soon' }, 'invalid-age'],
+    [{ Age: '7200, 0' }, 'expired'],
+    [{ Age: ['7200', '0'] }, 'expired'],
     [{ Age: '9'.repeat(400) }, 'expired'],
     [{ 'Cache-Control': 'max-age=600;PRIVATE' }, 'private'],
     [{ 'Cache-Control': '', Expires: '3600' }, 'expired'],
@@ -347,7 +395,7 @@ describe('ranges', () => {
 
 describe('waiting requests', () => {
   it.each(['head', 'body'])('get the response although the first client leaves before its %s', async (part) => {
-    const { page, first } = heldPage();
+    const { page, first } = heldPage('patient');
     const leader = new KeptConnection(site.port);
     leader.raw.send(get(page.path));
     const response = (await first).writeHead(200, fresh);
@@ -369,6 +417,21 @@ describe('waiting requests', () => {
     await closed;
     expect(await bodies(page, '')).toBe('2');
   });
+
+  // The tests time out before the default of `maxWait`.
+  it.concurrent.each([{}, { 'Content-Length': 9 }])(
+    'are not held back by a slow body (%j)',
+    { timeout: 9000 },
+    async (length) => {
+      const { page, first } = heldPage();
+      const leader = page.get();
+      const response = (await first).writeHead(200, { ...fresh, ...length });
+      response.write('slow');
+      expect(await bodies(page, '')).toBe('2');
+      response.end(' body');
+      expect([(await leader).body, await bodies(page, '')]).toEqual(['slow body', 'slow body']);
+    },
+  );
 
   it('ask the server themselves after maxWait', async () => {
     const { page, first } = heldPage('hasty');

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
+import { forbidStoring } from '#proxy/exchange/no-store.ts';
 import { RecentTexts } from '#proxy/primitives/recent-texts.ts';
 import { cookieOf } from '#proxy/exchange/cookies.ts';
 import { rawPathOf } from '#proxy/primitives/request-path.ts';
@@ -178,6 +179,6 @@ function endOf({ until, refresh }: Session): number {
 /** Adds values from SessionCookies to a response of `origin`, which no cache may store then. */
 export function setCookies(headers: HeaderList, values: readonly string[], origin: string): void {
   const attributes = `; HttpOnly; SameSite=Lax${origin.startsWith('https:') ? '; Secure' : ''}`;
-  headers.set('Cache-Control', 'no-store');
+  forbidStoring(headers);
   for (const value of values) headers.append('Set-Cookie', value + attributes);
 }

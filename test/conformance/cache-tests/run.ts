@@ -18,14 +18,21 @@ interface Case {
 
 type Handler = (segments: string[], request: IncomingMessage, response: ServerResponse) => void;
 
-const bar = 149;
+const bar = 143;
 const setsCookie = 'a response that sets a cookie is not stored, because it may be personal';
 const notStale = 'it depends on serving stale responses without `stale-if-error`, which is off by default';
+const olderAge = 'it predates RFC 9111 5.1, which uses the first Age and ignores an invalid one';
 const exceptions: Readonly<Record<string, string>> = {
   'headers-store-Set-Cookie': setsCookie,
   '304-etag-update-response-Set-Cookie': setsCookie,
   'headers-store-Transfer-Encoding': 'an unknown transfer coding gives 502, with or without a cache',
-  'age-parse-prefix': 'a response with `Age: 0,7200` is not stored, like any with an invalid Age',
+  'age-parse-nonnumeric': olderAge,
+  'age-parse-negative': olderAge,
+  'age-parse-float': olderAge,
+  'age-parse-prefix-twoline': olderAge,
+  'age-parse-dup-0': olderAge,
+  'age-parse-dup-0-twoline': olderAge,
+  'age-parse-dup-old': olderAge,
   'stale-close-must-revalidate': notStale,
   'stale-close-proxy-revalidate': notStale,
   'stale-close-no-cache': notStale,
