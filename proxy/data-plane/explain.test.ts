@@ -3,7 +3,7 @@ import { listenerUnit, ownerUnit, pipelineUnit, ruleUnit } from '#test/support/u
 import type { WireUnit } from '#proxy/contract/messages.ts';
 import type { AnyUnit, PathContent } from '#proxy/contract/units.ts';
 import type { Explanation } from '#proxy/contract/explanation.ts';
-import { explainRequest } from './explain.ts';
+import { explain as explainQuestion, explainRequest } from './explain.ts';
 
 const listener = 'listener/default/*:8080';
 const plain = ruleUnit('x', [null]);
@@ -64,6 +64,27 @@ describe('explain', () => {
     });
     expect(of('/v1/a/../b')).toMatchObject({ answer: 'served by pipeline/web', target: '/a/../b' });
     expect(of('/../v1/a')).toMatchObject({ status: 400, answer: '400: the path leads above the root' });
+  });
+
+  it('routes a preflight like the request that it announces, if a CORS filter answers it', () => {
+    const api = pipelineUnit('pipeline/api', ['upstream/api']);
+    if (api.kind !== 'pipeline') never();
+    const filters = api.content.filters.map((filter) => ({ ...filter, kind: 'CORSAdaptor' }));
+    const table = new Map([...units, ...tableOf([{ ...api, content: { ...api.content, filters } }])]);
+    const headers = Object.entries({ Origin: 'https://a.test', 'Access-Control-Request-Method': 'POST' });
+    const question = {
+      method: 'OPTIONS',
+      authority: 'a.test',
+      target: '/hello',
+      scheme: 'http',
+      headers,
+      ip: '::1',
+    } as const;
+    expect(explainQuestion(table, listener, question)).toMatchObject({
+      answer: 'preflight for POST, for which only CORS filters run: served by pipeline/api',
+      path: 0,
+    });
+    expect(explainQuestion(units, listener, question)).toMatchObject({ path: null });
   });
 
   it('shows branches side by side', () => {

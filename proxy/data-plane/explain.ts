@@ -32,6 +32,7 @@ import { type CompiledHost, hostOf } from '#proxy/router/host.ts';
 import { HostTable } from '#proxy/router/host-table.ts';
 import { compileOwner, type OwnerRouter } from '#proxy/router/owner.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import { preflightRoute } from '#proxy/router/preflight-route.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
 import { explainCertificate } from './explain-certificate.ts';
@@ -108,6 +109,19 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   let refusal = solved
     ? solver.route(head, question.ip, match)
     : table.route(table.choose(head.authority), head, question.ip, match);
+  const preflight = preflightRoute(head, match, {
+    route: (announced, out) => table.route(table.choose(head.authority), announced, question.ip, out),
+    pipeline: (name) => contentOf(units.get(name), 'pipeline'),
+    answersPreflights: ({ filters, flow }) =>
+      filters.some(
+        ({ name, kind }) => kind === 'CORSAdaptor' && (flow.length === 0 || flow.some(({ filter }) => filter === name)),
+      ),
+  });
+  if (preflight !== null && !solved) {
+    const method = head.headers.get('access-control-request-method') ?? '';
+    const announced = explainServing(units, listener, { ...question, method });
+    return { ...announced, answer: `preflight for ${method}, for which only CORS filters run: ${announced.answer}` };
+  }
   const sharing = routers.filter((router) => isMergedFor(router, head.authority));
   const owner = routers.find((router) => router === match.owner) ?? sharing[0];
   if (owner === undefined) {

@@ -12,7 +12,14 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 import { repeatable } from '#proxy/exchange/repeatable-body.ts';
 import type { Arrival } from './arrival.ts';
 import { DeferredNode } from './deferred-node.ts';
-import type { AbortListener, PipelineRequest, PipelineResponse, RequestContext, UpstreamNote } from './filter.ts';
+import type {
+  AbortListener,
+  PipelineRequest,
+  PipelineResponse,
+  RequestContext,
+  RoutePath,
+  UpstreamNote,
+} from './filter.ts';
 import { misuse } from './misuse.ts';
 import type { Packet } from './packet.ts';
 import { shareBody } from './shared-body.ts';
@@ -23,6 +30,7 @@ import type { AttemptSpan, RequestTrace } from './request-trace.ts';
 import { noReaders, type Reader } from './whole-response.ts';
 
 export const defaultNamespace = 'DEFAULT';
+export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 
 /**
  * How a flow ended. `passed`: its last node let it through; `ended`: END, or a result that is not mapped;
@@ -60,7 +68,9 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   matchesAsSent = false;
   /** Set by the request path. */
-  pathPrefix = '';
+  routePath = anyPath;
+  /** Set by the request path. See `FilterInstance.preflights`. */
+  isPreflightOnly = false;
   /** Set by the request path. */
   maxBodySize = -1;
   /** Set by the request path. */

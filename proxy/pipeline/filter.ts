@@ -14,6 +14,7 @@ import type { HasStates } from '#proxy/contract/live-state.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
+import type { Regexp } from '#proxy/primitives/regexp.ts';
 import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
 import type { DataThread } from './data-thread.ts';
@@ -68,6 +69,13 @@ export interface AbortListener {
 
 export type HandleResult = string | Promise<string> | Deferred;
 
+/** The paths that the request's route matches. What the route does not state is `` or null. */
+export interface RoutePath {
+  readonly exact: string;
+  readonly prefix: string;
+  readonly regexp: Regexp | null;
+}
+
 /** What a filter sees of one request. Filters run one after the other, so the active namespace is unambiguous. */
 export interface RequestContext {
   /** Request of the active namespace, or null when none was built there. */
@@ -101,8 +109,7 @@ export interface RequestContext {
   readonly sentAuthority: string;
   /** Paths are compared merely decoded, and never normalised. */
   readonly matchesAsSent: boolean;
-  /** `pathPrefix` of the route that the request took; `` when it has none. */
-  readonly pathPrefix: string;
+  readonly routePath: RoutePath;
   /** Bytes that the body of the client's request may have; -1 = any number. */
   readonly maxBodySize: number;
   /** performance.now() when the head of the request was complete. */
@@ -237,6 +244,8 @@ export interface FilterInstance extends HasStates {
   readonly connects?: true;
   /** It caches responses, and needs `ctx.arrival`. */
   readonly caches?: boolean;
+  /** It `answers` CORS preflights or `edits` the answer. No other filter runs if the route does not match OPTIONS. */
+  readonly preflights?: 'answers' | 'edits';
 }
 
 export interface FilterDefinition<S extends z.ZodObject = z.ZodObject> {

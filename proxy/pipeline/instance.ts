@@ -96,6 +96,10 @@ export class PipelineInstance implements RunningFlow {
     return this.filters.some(({ instance }) => instance.connects === true);
   }
 
+  get answersPreflights(): boolean {
+    return this.nodes.some(({ filter }) => filter?.preflights === 'answers');
+  }
+
   /** The reference count; 0 = disposed. */
   get uses(): number {
     return this.holders;
@@ -115,6 +119,10 @@ export class PipelineInstance implements RunningFlow {
       if (index === nodes.length) return finish(ctx, 'passed');
       const node = nodes[index] as FlowNode;
       if (node.filter === null) return finish(ctx, 'ended');
+      if (ctx.isPreflightOnly && node.filter.preflights === undefined) {
+        index = node.jumps?.get('') ?? index + 1;
+        continue;
+      }
       ctx.namespace = node.namespace;
       ctx.node = index;
       if (node.readers !== undefined) serveReaders(ctx, node.readers);

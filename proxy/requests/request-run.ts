@@ -11,7 +11,7 @@ import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/exchange/exch
 import { grpcAnswer, isGrpc, readTimeout } from '#proxy/exchange/grpc.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
-import { Context, type FlowEnd } from '#proxy/pipeline/context.ts';
+import { anyPath, Context, type FlowEnd } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse, UpstreamNote } from '#proxy/pipeline/filter.ts';
 import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/limited-body.ts';
 import { misuse } from '#proxy/pipeline/misuse.ts';
@@ -43,6 +43,8 @@ export class RequestRun {
   readonly realIp: string;
   /** `` if requests have no IDs. */
   requestId = '';
+  /** A CORS preflight on a route that does not match OPTIONS. */
+  isPreflightOnly = false;
   private readonly listener: ListenerRuntime;
   private readonly exchange: Exchange;
   private readonly method: string;
@@ -53,7 +55,7 @@ export class RequestRun {
   private rule = '';
   private settersKey = '';
   private pathIndex = -1;
-  private pathPrefix = '';
+  private routePath = anyPath;
   private matchesAsSent = false;
   private accessLogFormat = '';
   private ownerLog: RequestRecord['ownerLog'] = undefined;
@@ -114,7 +116,7 @@ export class RequestRun {
     this.rule = rule?.name ?? '';
     this.settersKey = path?.settersKey ?? '';
     this.pathIndex = path?.index ?? -1;
-    this.pathPrefix = path?.prefix ?? '';
+    this.routePath = path ?? anyPath;
     this.matchesAsSent = owner?.content.matchesAsSent === true;
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
     this.ownerLog = owner?.content.accessLog;
@@ -199,7 +201,8 @@ export class RequestRun {
     this.ctx.sentTarget = this.target;
     this.ctx.sentAuthority = this.authority;
     this.ctx.matchesAsSent = this.matchesAsSent;
-    this.ctx.pathPrefix = this.pathPrefix;
+    this.ctx.routePath = this.routePath;
+    this.ctx.isPreflightOnly = this.isPreflightOnly;
     this.ctx.maxBodySize = limit;
     this.ctx.arrival = this.arrival;
     this.ctx.trace = this.trace ?? null;

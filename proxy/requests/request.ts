@@ -16,6 +16,7 @@ import { aboveRoot } from '#proxy/primitives/path-readings.ts';
 import { leavesPrefix } from '#proxy/primitives/path-rewrite.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
 import { hostOf } from '#proxy/router/host.ts';
+import { preflightRoute } from '#proxy/router/preflight-route.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { realIp } from '#proxy/router/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/request-id.ts';
@@ -51,7 +52,7 @@ function serve(
   listener: ListenerRuntime,
   exchange: Exchange,
   run: RequestRun,
-  match: RouteMatch<PipelineInstance>,
+  ordinary: RouteMatch<PipelineInstance>,
 ): void {
   const { head } = exchange;
   const { method, target } = head;
@@ -69,9 +70,15 @@ function serve(
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
 
   const solver = isPlainChallenge(target) ? listener.hosts.chooseSolver(head.authority) : null;
-  const solved = solver !== null && solver.route(head, run.realIp, match) !== 'NoRoute';
+  const solved = solver !== null && solver.route(head, run.realIp, ordinary) !== 'NoRoute';
   const owner = solved ? solver : listener.hosts.choose(head.authority);
-  const refusal = solved ? solver.route(head, run.realIp, match) : listener.hosts.route(owner, head, run.realIp, match);
+  const code = solved
+    ? solver.route(head, run.realIp, ordinary)
+    : listener.hosts.route(owner, head, run.realIp, ordinary);
+  const preflight = method === 'OPTIONS' && !solved ? routePreflight(listener, head, run.realIp, ordinary) : null;
+  run.isPreflightOnly = preflight !== null;
+  const match = preflight ?? ordinary;
+  const refusal = preflight === null ? code : null;
   const winner = match.owner;
   if (winner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
   if (!solved && isVerifiedForOthers(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
@@ -109,6 +116,20 @@ function serve(
   const request = prepareRequest(exchange, match, run, port.trustedPeers);
   if (request === null) return run.refuse('BadRequest', undefined, leavesPrefix);
   run.start(request, match.clientMaxBodySize);
+}
+
+function routePreflight(
+  listener: ListenerRuntime,
+  head: Exchange['head'],
+  address: string,
+  ordinary: RouteMatch<PipelineInstance>,
+): RouteMatch<PipelineInstance> | null {
+  const { hosts } = listener;
+  return preflightRoute(head, ordinary, {
+    route: (announced, out) => hosts.route(hosts.choose(head.authority), announced, address, out),
+    pipeline: (name) => pipelineOf(listener, name) ?? null,
+    answersPreflights: (pipeline) => pipeline.answersPreflights,
+  });
 }
 
 /** Only forward proxies offer tunnels. Everywhere else the response says nothing about routes. */

@@ -65,6 +65,17 @@ describe('an inline function', () => {
     expect(await world.get(port, '/any')).toMatchObject({ status: 404 });
   });
 
+  it('with `methods` answers preflights through its CORSAdaptor, and is not called for OPTIONS', async () => {
+    const own = { methods: ['POST'], pipelineRef: { name: 'cors' } };
+    const cors = pipeline('cors', [{ name: 'cors', kind: 'CORSAdaptor' }]);
+    await create('form', manifest(cors, fn('form', answering('called'), { route: own })));
+    const options = (...fields: string[]) =>
+      world.ask(port, get('/fn/default/form', 'a.test', 'Origin: https://b.test', ...fields).replace('GET', 'OPTIONS'));
+    const { status, headers } = await options('Access-Control-Request-Method: POST');
+    expect([status, headers.get('access-control-allow-methods')]).toEqual([204, ['POST']]);
+    expect((await options()).status).toBe(405);
+  });
+
   it('with a syntax error is refused with line and column, and the others keep serving', async () => {
     await world.write('broken.yaml', manifest(fn('broken', 'export default () => {\n  return 1 +;\n}')));
     expect(world.condition('FunctionSpec broken', 'Accepted')).toMatchObject({

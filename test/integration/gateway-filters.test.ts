@@ -81,6 +81,7 @@ const routes = [
       mirror({ backendRef: shadow, percent: 100 }),
     ]),
     rule('/cors', [cors({ ...site, allowCredentials: true })]),
+    { ...rule('', [using('login'), cors(site), marked]), matches: [{ path: { value: '/put' }, method: 'PUT' }] },
     rule('/nobody', [cors({})]),
     rule('/slow', [marked], { backendRefs: [shop], timeouts: { request: '50ms' } }),
     rule('/slow-attempt', [], { backendRefs: [shop], timeouts: { backendRequest: '50ms' } }),
@@ -232,6 +233,20 @@ describe('the filters of a rule', () => {
       headers.get(`access-control-${name}`)?.join(),
     );
     expect([status, ...values]).toEqual([204, 'https://x.y.a.test', 'PUT, DELETE', 'x-a, x-b', 'true', '5']);
+  });
+
+  it('answer the preflights of a rule that matches a method, and no other OPTIONS request', async () => {
+    const options = (...fields: string[]) =>
+      world.ask(port, get('/put', 'a.test', 'Origin: https://x.a.test', ...fields).replace('GET', 'OPTIONS'));
+    const { status, headers } = await options('Access-Control-Request-Method: PUT');
+    expect([status, headers.get('access-control-allow-origin'), headers.has('x-rule')]).toEqual([
+      204,
+      ['https://x.a.test'],
+      true,
+    ]);
+    expect([(await options()).status, (await options('Access-Control-Request-Method: DELETE')).status]).toEqual([
+      404, 404,
+    ]);
   });
 
   it.each([

@@ -148,7 +148,18 @@ describe('CORSAdaptor, for all other requests,', () => {
   });
 
   it.each([
+    { Origin: 'null' },
+    { Origin: 'null', 'Sec-Fetch-Site': 'cross-site', 'Sec-Fetch-Mode': 'navigate' },
+    { Origin: 'https://b.a.test', 'Sec-Fetch-Site': 'same-site' },
+    { Origin: 'https://a.test:8443' },
+  ])('does not take %j for a page of the site', (fields) => {
+    expect(run({ allowedOrigins: [shop] }, 'POST', fields).result).toBe('rejected');
+  });
+
+  it.each([
     ['a page of the same host', 'POST', { Origin: 'http://A.test' }],
+    ['a form of the site that hides its origin', 'POST', { Origin: 'null', 'Sec-Fetch-Site': 'same-origin' }],
+    ['a page of the site behind a load balancer that terminates TLS', 'POST', { Origin: 'https://a.test' }],
     ['an OPTIONS that is no preflight', 'OPTIONS', { Origin: shop }],
     ['no origin', 'DELETE', {}],
   ])('lets %s pass', (_, method, fields) => {

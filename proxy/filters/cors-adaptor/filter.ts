@@ -10,6 +10,7 @@ import {
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { addVary } from '../vary.ts';
+import { canonicalOrigin } from './origins.ts';
 import { CorsPolicy } from './policy.ts';
 import { corsAdaptorSchema } from './schema.ts';
 
@@ -18,6 +19,7 @@ export const corsAdaptor = defineFilter({
   create(spec) {
     const policy = new CorsPolicy(spec);
     return {
+      preflights: 'answers',
       handle(ctx) {
         const { request } = ctx;
         if (request === null) return '';
@@ -33,7 +35,9 @@ export const corsAdaptor = defineFilter({
         }
         if (origin === '' || isOwn(request, origin)) return '';
         if (!policy.allows(origin, method)) {
-          answerWith(ctx, 200);
+          if (isFromOwnPage(ctx, request, origin)) return '';
+          // For a WebSocket handshake, 200 would hide that it was refused.
+          answerWith(ctx, request.tunnel === null ? 200 : 403);
           return 'rejected';
         }
         ctx.onResponse((response) => policy.expose(response.headers, origin));
@@ -62,6 +66,20 @@ function preflight(ctx: RequestContext, policy: CorsPolicy, { origin, wanted, re
 /** Browsers send Origin with every POST, same-origin ones included. */
 function isOwn({ scheme, authority }: PipelineRequest, origin: string): boolean {
   return origin.toLowerCase() === `${scheme}://${authority.toLowerCase()}`;
+}
+
+/**
+ * The origin of the site's own pages differs from the request's after a rewrite of the host, behind a load balancer that
+ * terminates TLS, and with `Referrer-Policy: no-referrer`, which makes it `null`. Scripts cannot set Sec-Fetch-Site.
+ */
+function isFromOwnPage(
+  { sentAuthority }: RequestContext,
+  { scheme, headers }: PipelineRequest,
+  origin: string,
+): boolean {
+  const site = headers.get('sec-fetch-site');
+  if (site !== undefined) return site === 'same-origin';
+  return [scheme, 'https'].some((one) => origin.toLowerCase() === canonicalOrigin(`${one}://${sentAuthority}`));
 }
 
 function varyByOrigin({ headers }: PipelineResponse): void {

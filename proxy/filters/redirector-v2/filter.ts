@@ -51,7 +51,7 @@ function portSuffix(port: number | undefined, scheme: string): string {
 
 /** Replaces the route's path prefix by `prefix`, with exactly one slash between `prefix` and the rest. */
 function withPrefix(ctx: RequestContext, target: string, prefix: string): string {
-  const { pathPrefix } = ctx;
+  const pathPrefix = ctx.routePath.prefix;
   const path = rawPathOf(target);
   if (pathPrefix === '' || !decodedPathOf(target).startsWith(pathPrefix)) return path;
   const rest = rawRest(path, Buffer.byteLength(pathPrefix));

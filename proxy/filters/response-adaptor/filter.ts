@@ -23,6 +23,7 @@ export const responseAdaptor = defineFilter({
       Boolean(changes.header ?? changes.body ?? template) || Boolean(spec.compress) || Boolean(spec.decompress);
     return {
       ...(template === null ? {} : { readsResponse: template.readsResponse }),
+      preflights: 'edits',
       handle(ctx) {
         const { response, request } = ctx;
         if (onResponse !== undefined) {
