@@ -1164,7 +1164,7 @@ spec:
                                     maxWait:
                                       type: string
                                       maxLength: 64
-                                      description: 'How long requests wait for a response that is already being fetched. Default: 10s; 0s disables waiting.'
+                                      description: 'How long requests wait for a response that is already being fetched; a twentieth of it once the body has begun. Default: 10s; 0s disables waiting.'
                                     keyHeaders:
                                       maxItems: 64
                                       type: array
@@ -1200,7 +1200,7 @@ spec:
                                       description: Ignores `Cache-Control` and `Pragma` of requests.
                                     ignoreServerCacheControl:
                                       type: boolean
-                                      description: Uses `expiration` whatever `Cache-Control` and `Expires` of the response say, including `private`.
+                                      description: Uses `expiration` whatever `Cache-Control`, `CDN-Cache-Control` and `Expires` of the response say, including `private`.
                                     shareAuthenticated:
                                       type: boolean
                                       description: Shares responses among the users that a filter has authenticated, even without `public`.

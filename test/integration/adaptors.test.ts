@@ -1,10 +1,10 @@
-// RequestAdaptor, ResponseAdaptor and CORSAdaptor on real connections, where methods, lengths and the end of a body matter.
+// Adaptors and FileServer on real connections and routes, where methods, rewrites, lengths and the end of a body matter.
 
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Answer } from '#test/support/answers.ts';
 import { type EchoUpstream, startEchoUpstream } from '#test/support/echo-upstream.ts';
-import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
+import { manifest, mock, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { type World, startWorld } from '#test/support/world.ts';
 
@@ -22,10 +22,29 @@ beforeAll(async () => {
   const cors = { name: 'cors', kind: 'CORSAdaptor', allowedOrigins: ['https://shop.example'] };
   const compress = { name: 'compress', kind: 'ResponseAdaptor', compress: 'gzip' };
   const decompress = adapt({ decompress: 'gzip' });
+  const mocked = { name: 'mock', kind: 'Mock', rules: [{ match: { pathPrefix: '/api' }, code: 200 }] };
+  const root = `${import.meta.dirname}/../../proxy/filters`;
+  const files = { name: 'files', kind: 'FileServer', root, index: ['README.md'] };
   const web = server('web', port, [
     ...['get', 'head', 'post', 'compressed', 'dead'].map((name) => route(`/${name}`, name)),
     route('/decompressed', 'decompressed'),
     route('/large', 'decompressed', { clientMaxBodySize: 5_000_000 }),
+    route('/api', 'api', { methods: ['PUT'] }),
+    route('/api/own', 'other', { methods: ['OPTIONS'] }),
+    route('/closed', 'get', { methods: ['PUT'] }),
+    route('/denied', 'api', { methods: ['PUT'], ipFilter: { blockByDefault: true } }),
+    route('/shadowed', 'api', { methods: ['PUT'] }),
+    route('/shadowed', 'other'),
+    route('/moved', 'moved'),
+    route('/docs', 'files', { rewriteTarget: '/' }),
+    route('/manual', 'files', { rewriteTarget: '/cors-adaptor' }),
+    route('/own', 'own-rewrite'),
+    { pathRegexp: '^/v\\d(?:/|$)(.*)', rewriteTarget: '/$1', backend: 'files' },
+    { pathRegexp: '^/app/.*', rewriteTarget: '/', backend: 'files' },
+    { path: '/cors-adaptor', backend: 'files' },
+    route('/cors-adaptor/', 'other'),
+    { path: '/exact', rewriteTarget: '/cors-adaptor', backend: 'files' },
+    { pathRegexp: '^.*/any.example/?$', rewriteTarget: '/cors-adaptor', backend: 'files' },
   ]);
   const manifests = {
     'web.yaml': manifest(
@@ -36,6 +55,11 @@ beforeAll(async () => {
       pipeline('decompressed', [decompress, proxy]),
       pipeline('compressed', [proxy, compress]),
       pipeline('dead', [cors, dead]),
+      pipeline('api', [mocked, { ...cors, allowedMethods: ['PUT'] }, proxy]),
+      pipeline('moved', [adapt({ host: 'inner.test' }), cors, proxy]),
+      mock('other', 'other'),
+      pipeline('files', [files]),
+      pipeline('own-rewrite', [{ ...files, rewrite: '^/own/site/?(.*) /$1' }]),
     ),
   };
   world = rest.use(await startWorld({ manifests, via: 'in-process' }));
@@ -104,5 +128,53 @@ describe('an error of the gateway', () => {
   it('can be read by a page of another origin', async () => {
     const { status, headers } = await ask('GET', '/dead', null, 'Origin: https://shop.example');
     expect([status, headers.get('access-control-allow-origin')]).toEqual([503, ['https://shop.example']]);
+  });
+});
+
+describe('CORS', () => {
+  const origin = 'Origin: https://shop.example';
+
+  it.each([
+    ['/api', 'PUT', 204],
+    ['/shadowed', 'PUT', 204],
+    ['/shadowed', 'POST', 200],
+    ['/api/own', 'PUT', 200],
+    ['/api', 'DELETE', 405],
+    ['/api', '', 405],
+    ['/closed', 'PUT', 405],
+    ['/denied', 'PUT', 405],
+  ])('answers a preflight on %s for %j with %i, whatever methods the path has', async (path, method, expected) => {
+    const { status, headers } = await ask('OPTIONS', path, null, origin, `Access-Control-Request-Method: ${method}`);
+    expect([status, headers.has('access-control-allow-origin')]).toEqual([expected, expected === 204]);
+  });
+
+  it("lets the site's own form pass after a rewrite of the host", async () => {
+    const { body } = await ask('POST', '/moved', Buffer.from('a=1'), 'Origin: http://a.test');
+    expect(JSON.parse(body)).toMatchObject({ body: 'a=1' });
+  });
+
+  it('refuses a WebSocket of another origin with 403', async () => {
+    const upgrade = ['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13'];
+    expect((await ask('GET', '/moved', null, 'Origin: https://other.example', ...upgrade)).status).toBe(403);
+  });
+});
+
+describe('a folder behind a rewrite', () => {
+  it.each([
+    ['/docs?a=1', './docs/?a=1'],
+    ['/manual', './manual/'],
+    ['/v1', './v1/'],
+    ['/cors-adaptor', './cors-adaptor/'],
+    ['/v1/cors-adaptor', './cors-adaptor/'],
+    ['/own/site', './site/'],
+    ['//any.example', './any.example/'],
+  ])('is redirected from %s to %s, on the same host', async (path, location) => {
+    const { status, headers } = await ask('GET', path);
+    expect([status, headers.get('location')]).toEqual([301, [location]]);
+    expect((await ask('GET', path.replace(/\?|$/, '/$&'))).status).toBe(200);
+  });
+
+  it.each(['/app/users/5', '/exact'])('is served at %s, where a slash would not help', async (path) => {
+    expect((await ask('GET', path)).status).toBe(200);
   });
 });

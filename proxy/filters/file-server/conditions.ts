@@ -4,7 +4,7 @@ import type { HeaderList } from '#proxy/exchange/headers.ts';
 
 export interface Validators {
   readonly etag: string;
-  /** Whole seconds since 1970. */
+  /** Whole seconds since 1970. NaN if unknown, so that dates in conditions never match. */
   readonly modified: number;
 }
 

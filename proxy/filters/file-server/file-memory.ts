@@ -4,16 +4,17 @@
 
 import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
+import type { FolderSpelling } from './folder-redirect.ts';
+import type { OpenFile } from './root-folder.ts';
 
 /** A file as it was when it was opened. */
-export interface FileVersion {
-  readonly place: string;
-  readonly size: number;
-  readonly modified: number;
+export interface FoundFile extends Omit<OpenFile, 'handle'> {
+  readonly headers: HeaderList;
+  /** Null unless it is the index of the folder that the path names. */
+  readonly folder: FolderSpelling | null;
 }
 
-export interface KeptFile extends FileVersion {
-  readonly headers: HeaderList;
+export interface KeptFile extends FoundFile {
   /** Null = it was dropped. */
   data: Buffer | null;
   usedAt: number;
@@ -77,9 +78,9 @@ export class FileMemory {
   }
 
   /** The file, if it has not changed since. */
-  find(key: string, { size, modified }: FileVersion): KeptFile | null {
+  find(key: string, version: string): KeptFile | null {
     const file = this.files.get(key);
-    return file !== undefined && file.size === size && file.modified === modified ? file : null;
+    return file?.version === version ? file : null;
   }
 
   /** `path` has led to that file right now. */

@@ -1,4 +1,13 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -16,11 +25,11 @@ const digits = '0123456789';
 /** Too large for the memory. */
 const large = Buffer.from(Array.from({ length: 50_000 }, (_, line) => `line ${line}\n`).join(''));
 
-function put(name: string, content: string | Buffer): void {
+function put(name: string, content: string | Buffer, time = 1_700_000_000): void {
   const file = path.join(root, name);
   mkdirSync(path.dirname(file), { recursive: true });
   writeFileSync(file, content);
-  utimesSync(file, 1_700_000_000, 1_700_000_000);
+  utimesSync(file, time, time);
 }
 
 beforeAll(() => {
@@ -32,6 +41,7 @@ beforeAll(() => {
   put('docs/a b/größe 🙂.json', '{}');
   put('app.js', 'let a = 1;'.repeat(100));
   put('app.js.gz', gzipSync('let a = 1;'.repeat(100)));
+  put('app.js.zst', 'zstd');
   put('.env', 'secret');
   put('.git/config', 'secret');
   put('.well-known/security.txt', 'Contact: a@b.test');
@@ -163,7 +173,9 @@ describe('FileServer', () => {
     it.each([
       ['/digits.txt', 200, digits],
       ['/users/5', 200, '<h1>Home</h1>'],
-      ['/docs', 200, 'Docs'],
+      ['/docs', 301, ''],
+      ['/docs/', 200, 'Docs'],
+      ['/private', 200, '<h1>Home</h1>'],
       ['/.env', 403, 'access denied'],
     ])('answers %s with %i', async (target, status, text) => {
       const answer = await server({ tryFiles: ['{path}', '{path}/', '/index.html'] })(target);
@@ -190,6 +202,17 @@ describe('FileServer', () => {
       expect(await policyOf({}, '/')).toBeUndefined();
       const cache = { cacheFileExtensionFilters: [{ pattern: ['*.html'] }] };
       expect(await policyOf({ tryFiles, cache }, '/')).toBe('public, max-age=3600');
+    });
+
+    it('skips hidden names that the client has not asked for', async () => {
+      const ask = server({ tryFiles: ['{path}.html', '{path}/', '=404'], hidden: ['*.txt'] });
+      const statuses = [];
+      for (const target of ['/', '/docs/', '/missing', '/digits.txt']) statuses.push((await ask(target)).status);
+      expect(statuses).toEqual([200, 404, 404, 403]);
+    });
+
+    it('serves an index that an entry names without a redirect', async () => {
+      expect((await server({ tryFiles: ['{path}/index.txt'] })('/docs')).text).toBe('Docs');
     });
 
     it('answers as stated if none exists', async () => {
@@ -302,6 +325,49 @@ describe('FileServer', () => {
       expect([plain.text.length, plain.headers.get('content-encoding')]).toEqual([1000, undefined]);
       expect(plain.headers.get('etag')).not.toBe(named('etag'));
     }
+  });
+
+  it.each([
+    ['gzip, zstd', 'zstd'],
+    ['gzip, zstd;q=0.5', 'gzip'],
+    ['br, zstd;q=0.2, GZIP;q=0.5', 'gzip'],
+    ['identity, gzip;q=0.5', undefined],
+    ['', undefined],
+  ])('chooses for Accept-Encoding %j the coding %s', async (accepted, coding) => {
+    const { headers } = await server({ precompressed: 'br zstd gzip' })('/app.js', { 'Accept-Encoding': accepted });
+    expect(headers.get('content-encoding')).toBe(coding);
+  });
+
+  it.each([
+    [10, 1_700_000_000],
+    [300_000, 1_700_000_000],
+    [9_000_000, 1_700_000_000],
+    [9_000_000, 1],
+  ])('notices a release that keeps the size %i and the time %i of a file', async (size, time) => {
+    const kit = new TestKit(fileServer);
+    const ask = server({}, kit);
+    const release = (text: string): void => {
+      const data = Buffer.alloc(size);
+      data.write(text, time === 1 ? size / 2 : size - text.length);
+      put('next.bin', data, time);
+      renameSync(path.join(root, 'next.bin'), path.join(root, 'release.bin'));
+      kit.clock.advance(201);
+    };
+    const etag = async () => (await ask('/release.bin', {}, 'HEAD')).headers.get('etag');
+    release('old');
+    const old = await etag();
+    release('new');
+    const current = await etag();
+    expect(current).not.toBe(old);
+    // As on another replica.
+    release('new');
+    expect((await etag()) === current).toBe(time !== 1);
+  });
+
+  it('neither states nor compares the time that a reproducible build gave a file', async () => {
+    put('built.txt', 'built', 1);
+    const { status, headers } = await server()('/built.txt', { 'If-Modified-Since': 'Thu, 01 Jan 1970 00:00:01 GMT' });
+    expect([status, headers.has('last-modified')]).toEqual([200, false]);
   });
 
   it('compresses texts for clients that ask for it', async () => {

@@ -13,12 +13,12 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
-import { rawQueryOf } from '#proxy/primitives/request-path.ts';
+import { rawPathOf } from '#proxy/primitives/request-path.ts';
 import { compressResponse } from '../gzip.ts';
 import { addVary } from '../vary.ts';
-import { acceptedCodings } from './accepted-codings.ts';
 import { allowsRange, evaluate, type Validators } from './conditions.ts';
 import { FileBody, type Piece } from './file-body.ts';
+import { folderRedirect, type FolderSpelling } from './folder-redirect.ts';
 import { isCompressible } from './media-types.ts';
 import { contentRange, multipart, type Range, rangesOf } from '#proxy/exchange/ranges.ts';
 import { codeOf, RootError, RootFolder } from './root-folder.ts';
@@ -56,9 +56,8 @@ class FileServer implements FilterInstance {
       return 'clientError';
     }
     const { site } = this;
-    const accepted = site.precompressed.length === 0 ? [] : acceptedCodings(request.headers, site.precompressed);
-    const question = request.target.indexOf('?');
-    const target = question === -1 ? request.target : request.target.slice(0, question);
+    const accepted = site.acceptedCodings(request.headers);
+    const target = pathOf(request, ctx);
     const skipsAppPage = site.skipsAppPage(target, request.headers);
     const key = accepted.reduce((text, { name }) => `${name} ${text}`, skipsAppPage ? `asset ${target}` : target);
     const file = site.memory.recall(key);
@@ -78,8 +77,15 @@ class FileServer implements FilterInstance {
 
   private serve(ctx: RequestContext, request: PipelineRequest, served: Served): string {
     const { file } = served;
+    if (file.folder !== null && this.redirect(ctx, file.folder)) {
+      close(served);
+      return '';
+    }
     const headers = file.headers.clone();
-    const validators: Validators = { etag: headers.get('etag') ?? '', modified: Math.floor(file.modified / 1000) };
+    const validators: Validators = {
+      etag: headers.get('etag') ?? '',
+      modified: Math.floor((file.modified ?? Number.NaN) / 1000),
+    };
     const status = evaluate(request.headers, validators);
     const range = status === 200 && request.method === 'GET' ? request.headers.get('range') : undefined;
     const ranges =
@@ -129,11 +135,15 @@ class FileServer implements FilterInstance {
     else addVary(response.headers, 'Accept-Encoding');
   }
 
-  private refuse(ctx: RequestContext, { status, message, reason, location, vary }: Refusal): string {
-    if (location !== undefined) {
-      answerWith(ctx, status, '', HeaderList.of(['Location', location + rawQueryOf(ctx.request?.target ?? '')]));
-      return '';
-    }
+  /** Returns false if the client's URL needs no further slash. */
+  private redirect(ctx: RequestContext, folder: FolderSpelling): boolean {
+    const location = folderRedirect(ctx, folder, this.site.rewrite?.match ?? null);
+    if (location !== null) answerWith(ctx, 301, '', HeaderList.of(['Location', location]));
+    return location !== null;
+  }
+
+  private refuse(ctx: RequestContext, { status, message, reason, folder, vary }: Refusal): string {
+    if (folder !== undefined && this.redirect(ctx, folder)) return '';
     const headers = HeaderList.of(['Content-Type', 'text/plain; charset=utf-8']);
     if (vary !== undefined) addVary(headers, vary);
     answerWith(ctx, status, message, headers);
@@ -151,6 +161,12 @@ class FileServer implements FilterInstance {
     ctx.fail(new ProxyError('FilterFailed', `filter ${name}: ${reason}`, { cause: error }));
     return error instanceof RootError ? 'serverError' : 'internalError';
   }
+}
+
+/** `pathPrefix: /docs` with `rewriteTarget: /` turns `/docs/a` into `//a`. Only the client's own empty segments are unsafe. */
+function pathOf({ target }: PipelineRequest, { sentTarget, matchesAsSent }: RequestContext): string {
+  const path = rawPathOf(target);
+  return path.startsWith('//') && !matchesAsSent && !rawPathOf(sentTarget).includes('//') ? path.slice(1) : path;
 }
 
 interface WithoutFile {

@@ -11,9 +11,14 @@ export interface OpenFile {
   /** Where it is on disk, without symbolic links. */
   readonly place: string;
   readonly size: number;
-  /** Milliseconds since 1970. */
-  readonly modified: number;
+  /** Milliseconds since 1970; null if the file only has a placeholder. */
+  readonly modified: number | null;
+  /** Changes whenever the file is written or replaced, even if its time and size stay. It differs between machines. */
+  readonly version: string;
 }
+
+/** Reproducible builds date all files to 1970, 1980 (ZIP, buildpacks) or 1985 (npm). */
+const firstRealTime = Date.UTC(1986, 0);
 
 /** `outside`: a link leads out of the folder; `denied`: the proxy may not read it. */
 export type NoFile = 'missing' | 'folder' | 'outside' | 'denied';
@@ -70,7 +75,11 @@ export async function openFile(root: string, below: string): Promise<OpenFile | 
         : stats.isDirectory()
           ? 'folder'
           : 'denied';
-    if (refusal === null) return { handle, place, size: stats.size, modified: stats.mtimeMs };
+    if (refusal === null) {
+      const { dev, ino, size, mtimeMs, ctimeMs } = stats;
+      const version = `${dev} ${ino} ${size} ${mtimeMs} ${ctimeMs}`;
+      return { handle, place, size, modified: mtimeMs < firstRealTime ? null : mtimeMs, version };
+    }
     await handle.close();
     return refusal;
   } catch (error) {

@@ -8,8 +8,13 @@ import { compileGlob } from '../glob.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
+export interface FileCoding {
+  readonly name: 'br' | 'gzip' | 'zstd';
+  readonly extension: string;
+}
+
 /** Coding by the name that `precompressed` has for it. */
-export const codings: Readonly<Record<string, { readonly name: string; readonly extension: string }>> = {
+export const codings: Readonly<Record<string, FileCoding>> = {
   br: { name: 'br', extension: '.br' },
   gzip: { name: 'gzip', extension: '.gz' },
   gz: { name: 'gzip', extension: '.gz' },

@@ -4,19 +4,21 @@
 //    400                              403                                  404
 
 import type { FileHandle } from 'node:fs/promises';
+import { negotiate } from '#proxy/compression/negotiate.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
-import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { decodedPathOf } from '#proxy/primitives/decoded-path.ts';
 import { beginEffort, compile, type Regexp } from '#proxy/primitives/regexp.ts';
 import { compileGlob, type Glob } from '../glob.ts';
-import { FileMemory, type FileVersion, type KeptFile } from './file-memory.ts';
+import { FileMemory, type FoundFile } from './file-memory.ts';
+import { FileTags, tagOf } from './file-tags.ts';
+import type { FolderSpelling } from './folder-redirect.ts';
 import { isAsset, mediaTypeOf } from './media-types.ts';
 import { openFile, type NoFile, type OpenFile, type RootFolder } from './root-folder.ts';
-import { codings, type FileServerSpec, responseOf, rewriteOf, wordsOf } from './schema.ts';
+import { codings, type FileCoding, type FileServerSpec, responseOf, rewriteOf, wordsOf } from './schema.ts';
 
 /** Either the bytes are there, or the file is open and the receiver closes it. */
 export interface Served {
-  readonly file: FileVersion & { readonly headers: HeaderList };
+  readonly file: FoundFile;
   readonly data: Buffer | null;
   readonly handle: FileHandle | null;
 }
@@ -27,7 +29,8 @@ export interface Refusal {
   readonly message: string;
   /** For the access log. */
   readonly reason: string;
-  readonly location?: string;
+  /** The path is a folder without an index. */
+  readonly folder?: 'bare';
   /** Request header that the refusal depends on. */
   readonly vary?: string;
 }
@@ -36,31 +39,25 @@ export interface Lookup {
   /** Identifies all other fields; memory.recall() finds the result by it. */
   readonly key: string;
   readonly target: string;
-  readonly accepted: readonly Coding[];
+  readonly accepted: readonly FileCoding[];
   /** See Site.skipsAppPage(). */
   readonly skipsAppPage: boolean;
 }
 
-interface Coding {
-  readonly name: string;
-  readonly extension: string;
-}
-
 const usualLimits = { size: 16 * 1024 * 1024, fileSize: 64 * 1024, ttlMs: 600_000 };
-/** Files up to this size are known by their content, so that all replicas give them the same ETag. */
-const mostHashed = 1024 * 1024;
 
 export class Site {
   readonly memory: FileMemory;
+  readonly rewrite: { readonly match: Regexp; readonly replacement: string } | null;
   /** Codings of precompressed files, in order of preference. */
-  readonly precompressed: readonly Coding[];
+  private readonly precompressed: readonly FileCoding[];
+  private readonly tags = new FileTags();
   private readonly root: RootFolder;
   private readonly spec: FileServerSpec;
   private readonly tries: readonly string[];
   /** The entry of `tryFiles` that is the page of a single-page application. */
   private readonly appPage: string | undefined;
   private readonly lastly: Refusal;
-  private readonly rewrite: { readonly match: Regexp; readonly replacement: string } | null;
   private readonly hiddenNames: readonly Glob[];
   private readonly hiddenPaths: readonly { readonly glob: Glob; readonly prefix: string }[];
   private readonly maxAges: readonly {
@@ -78,7 +75,7 @@ export class Site {
         : { size: cache.bufferPoolSize, fileSize: cache.bufferPoolMaxFileSize, ttlMs: cache.bufferPoolTTL * 1000 },
       now,
     );
-    this.precompressed = wordsOf(spec.precompressed).map((name) => codings[name] as Coding);
+    this.precompressed = wordsOf(spec.precompressed).map((name) => codings[name] as FileCoding);
     this.tries = tryFiles.filter((entry) => !entry.startsWith('='));
     this.appPage = this.tries.find((entry, at) => at > 0 && !entry.includes('{path}') && isPage(entry));
     const stated = tryFiles.map(responseOf).find((response) => response !== null);
@@ -108,20 +105,36 @@ export class Site {
     if (!isPlain(asked)) return unsafe;
     const root = await this.root.locate();
     const path = this.rewritten(asked);
-    for (const entry of this.tries.length === 0 ? ['{path}'] : this.tries) {
+    let { lastly } = this;
+    for (const entry of this.tries.length === 0 ? ['{path}', '{path}/'] : this.tries) {
       if (skipsAppPage && entry === this.appPage) return missingAsset;
       const below = `/${entry.replaceAll('{path}', () => path)}`.replace(/\/{2,}/g, '/');
       if (!isPlain(below)) return unsafe;
-      const names = below.endsWith('/') ? this.spec.index.map((name) => below + name) : [below];
-      for (const name of names) {
-        if (this.isHidden(root, name)) return hidden;
-        const found = await this.open({ root, name, key, accepted });
+      const isFolder = below.endsWith('/');
+      const folder = !isFolder || !/\{path\}\/?$/.test(entry) ? null : path.endsWith('/') ? 'slashed' : 'bare';
+      for (const name of isFolder ? this.spec.index.map((index) => below + index) : [below]) {
+        if (this.isHidden(root, name)) {
+          // A name that the client has not asked for, such as `/docs/.html` for `{path}.html`, is only skipped.
+          if (name === below && entry.endsWith('{path}')) return hidden;
+          if (this.isHidden(root, path)) return hidden;
+          continue;
+        }
+        const found = await this.open({ root, name, key, accepted, folder });
         if (typeof found !== 'string') return found;
         if (found === 'outside' || found === 'denied') return unreadable[found];
-        if (found === 'folder' && this.tries.length === 0) return folderAt(below);
+        if (found === 'folder' && !isFolder && this.tries.length === 0) lastly = { ...notFound, folder: 'bare' };
       }
+      if (this.tries.length === 0 && lastly.folder === undefined) break;
     }
-    return this.lastly;
+    return lastly;
+  }
+
+  /** Those of `precompressed` that the client accepts, best first. Tools that send no Accept-Encoding rarely decompress. */
+  acceptedCodings(headers: HeaderList): FileCoding[] {
+    const { precompressed } = this;
+    if (precompressed.length === 0) return [];
+    const offered = precompressed.map(({ name }) => name);
+    return negotiate(headers.getAll('accept-encoding').join(','), offered).map((name) => codings[name] as FileCoding);
   }
 
   private rewritten(path: string): string {
@@ -152,47 +165,40 @@ export class Site {
     return typeof file === 'string' ? file : this.serve(file, wanted, null);
   }
 
-  private async serve(open: OpenFile, { name, key }: Wanted, coding: Coding | null): Promise<Served> {
-    const { handle, place, size, modified } = open;
-    if (!this.memory.takes(size)) {
-      const headers = this.headersOf(open, {
-        name,
-        coding,
-        etag: `${Math.round(modified * 1000).toString(36)}-${size.toString(36)}`,
-      });
-      return { file: { place, size, modified, headers }, data: null, handle };
-    }
+  private async serve(open: OpenFile, { name, key, folder }: Wanted, coding: FileCoding | null): Promise<Served> {
+    const { handle, ...stated } = open;
+    const described = (etag: string): FoundFile => ({
+      ...stated,
+      folder,
+      headers: this.headersOf(open, { name, coding, etag }),
+    });
+    let staysOpen = false;
     try {
-      const id = `${coding?.name ?? ''} ${name} ${place}`;
-      let file = this.memory.find(id, open);
+      if (!this.memory.takes(open.size)) {
+        const file = described(await this.tags.of(open));
+        staysOpen = true;
+        return { file, data: null, handle };
+      }
+      const id = `${coding?.name ?? ''} ${folder ?? ''} ${name} ${open.place}`;
+      let file = this.memory.find(id, open.version);
       let data = file?.data ?? null;
       if (file === null || data === null) {
         data = await handle.readFile();
         // It may have grown since.
-        const version = { place, size: data.length, modified };
-        const etag =
-          data.length > mostHashed
-            ? `${Math.round(modified * 1000).toString(36)}-${size.toString(36)}`
-            : sha256(data).toString('base64url', 0, 15);
-        file = {
-          ...version,
-          headers: this.headersOf(version, { name, coding, etag }),
-          data,
-          usedAt: 0,
-        } satisfies KeptFile;
+        file = { ...described(tagOf(data)), size: data.length, data, usedAt: 0 };
       }
       this.memory.keep(key, id, file);
       return { file, data, handle: null };
     } finally {
-      await handle.close();
+      if (!staysOpen) await handle.close();
     }
   }
 
-  private headersOf(file: FileVersion, { name, coding, etag }: Described): HeaderList {
+  private headersOf(file: OpenFile, { name, coding, etag }: Described): HeaderList {
     const headers = new HeaderList();
     headers.appendValid('Content-Type', mediaTypeOf(name));
     headers.appendValid('ETag', `"${etag}"`);
-    headers.appendValid('Last-Modified', new Date(file.modified).toUTCString());
+    if (file.modified !== null) headers.appendValid('Last-Modified', new Date(file.modified).toUTCString());
     headers.appendValid('Accept-Ranges', 'bytes');
     const maxAge = this.maxAges.find(({ globs }) =>
       globs.some(([glob, whole]) => glob(whole ? file.place : name.slice(name.lastIndexOf('/') + 1))),
@@ -211,12 +217,13 @@ interface Wanted {
   /** Path below it. */
   readonly name: string;
   readonly key: string;
-  readonly accepted: readonly Coding[];
+  readonly accepted: readonly FileCoding[];
+  readonly folder: FolderSpelling | null;
 }
 
 interface Described {
   readonly name: string;
-  readonly coding: Coding | null;
+  readonly coding: FileCoding | null;
   readonly etag: string;
 }
 
@@ -244,12 +251,6 @@ function isPlain(path: string): boolean {
 
 function isPage(name: string): boolean {
   return mediaTypeOf(name).startsWith('text/html');
-}
-
-/** The location is relative, so it is also right if the route has rewritten the path. */
-function folderAt(path: string): Refusal {
-  const name = encodeURIComponent(path.slice(path.lastIndexOf('/') + 1).toWellFormed());
-  return { status: 301, message: '', reason: 'the path is a folder', location: `./${name}/` };
 }
 
 /** The schema has checked them. */
