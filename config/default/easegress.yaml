@@ -101,7 +101,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters, functionspecs]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, mqttproxies]
     verbs: [get, list, watch]
 ---
 # Source: easegress/templates/aggregated-roles.yaml
