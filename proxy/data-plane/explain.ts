@@ -104,8 +104,8 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   const refused = refusedAlways(question);
   if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
   const match = new RouteMatch<PipelineContent>();
-  const solver = isPlainChallenge(head.target) ? table.chooseSolver(head.authority) : null;
-  const solved = solver !== null && solver.route(head, question.ip, match) !== 'NoRoute';
+  const solver = isPlainChallenge(head.target) ? table.chooseSolver(head, question.ip, match) : null;
+  const solved = solver !== null;
   let refusal = solved
     ? solver.route(head, question.ip, match)
     : table.route(table.choose(head.authority), head, question.ip, match);

@@ -69,8 +69,8 @@ function serve(
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
 
-  const solver = isPlainChallenge(target) ? listener.hosts.chooseSolver(head.authority) : null;
-  const solved = solver !== null && solver.route(head, run.realIp, ordinary) !== 'NoRoute';
+  const solver = isPlainChallenge(target) ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
+  const solved = solver !== null;
   const owner = solved ? solver : listener.hosts.choose(head.authority);
   const code = solved
     ? solver.route(head, run.realIp, ordinary)

@@ -152,10 +152,16 @@ export class HostTable<T = unknown> {
     return this.hasRoute(servername) ? this.merged.certificateNamespaces(hostOf(servername) ?? '') : null;
   }
 
-  /** The owner that answers challenges for the host, regardless of who owns the host. */
-  chooseSolver(authority: string): OwnerRouter<T> | null {
-    const host = hostOf(authority);
-    return host === null ? null : this.solvers.best(host);
+  /** The owner that answers this challenge, regardless of who owns the host. A host may have several. Overwrites `out`. */
+  chooseSolver(head: RequestHead, realIp: string, out: RouteMatch<T>): OwnerRouter<T> | null {
+    const host = hostOf(head.authority);
+    const best = host === null ? null : this.solvers.best(host);
+    if (host === null || best === null) return null;
+    const all: OwnerRouter<T>[] = [];
+    this.solvers.collect(host, all);
+    // Those of wider patterns may belong to other tenants.
+    const exact = all.filter((solver) => solver.hosts().some(({ kind, value }) => kind === 'exact' && value === host));
+    return [best, ...exact].find((solver) => solver.route(head, realIp, out) !== 'NoRoute') ?? null;
   }
 
   private indexOf(owner: OwnerRouter<T>): HostIndex<OwnerRouter<T>> {
