@@ -42,13 +42,13 @@ import { knativeIngressCell } from './knative/ingresses.ts';
 import { serviceMeshCell } from './mesh/service-mesh.ts';
 import { mqttProxyCell } from './mqtt-proxy.ts';
 import { discovered } from './registries/pools.ts';
-import { registriesHome, registryCell } from './registries/registry.ts';
+import { registryCell } from './registries/registry.ts';
 import type { CompiledUnit, CompileDelta, RegistryAccess } from './result.ts';
 import { serverCell } from './routes.ts';
 import { areaClaims } from './tenancy/areas.ts';
 import { changedHostClaims, holderCell } from './tenancy/holders.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
-import { type Tenancy, tenancyInput } from './tenancy/options.ts';
+import { operatorNamespace, type Tenancy, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 
 /** A change since the last update, as in the store's ObjectChange. */
@@ -108,7 +108,7 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
   if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
   if (options.gateways !== undefined) graph.set(gatewayOptions, '', options.gateways);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
-  if (options.registriesHome !== undefined) graph.set(registriesHome, '', options.registriesHome);
+  if (options.registriesHome !== undefined) graph.set(operatorNamespace, '', options.registriesHome);
   const setShard = recordInputs(graph);
   if (options.hostRecord !== undefined) graph.set(awaitsRecord, '', false);
   options.hostRecord?.forEach((shard, index) => setShard(index, shard));
@@ -295,6 +295,7 @@ function createOutputs() {
       const upserts = new Map<string, CompiledUnit>();
       const removes = new Set<string>();
       const found = new Map<string, readonly Diagnostic[]>();
+      const idle = new Map<string, boolean>();
       const facts = new Map<string, GatewayApiFacts | null>();
       const registries = new Map<string, RegistryAccess | null>();
       for (const { key, before, after } of changes) {
@@ -303,6 +304,7 @@ function createOutputs() {
         for (const unit of isOutput(after) ? after.units : []) upserts.set(unit.unit.name, unit);
         const now = isOutput(after) ? after.diagnostics : [];
         if (!sameValue(now, diagnostics.get(key) ?? [])) found.set(key, now);
+        if (isIdle(before) !== isIdle(after)) idle.set(key, isIdle(after));
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
         if (!sameValue(accessOf(before), accessOf(after))) registries.set(key, accessOf(after));
       }
@@ -323,12 +325,17 @@ function createOutputs() {
         upserts: byName,
         removes: [...removes].toSorted(),
         diagnostics: found,
+        ...(idle.size > 0 && { idle }),
         ...(facts.size > 0 && { facts }),
         ...(registries.size > 0 && { registries }),
         ...(hostClaims.size > 0 && { hostClaims }),
       };
     },
   };
+}
+
+function isIdle(value: unknown): boolean {
+  return isOutput(value) && value.idle === true;
 }
 
 function factsOf(value: unknown): GatewayApiFacts | null {

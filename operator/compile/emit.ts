@@ -21,6 +21,8 @@ export interface Source {
 export interface Output {
   readonly units: readonly CompiledUnit[];
   readonly diagnostics: readonly Diagnostic[];
+  /** It has units, but none of its paths serves a request: they are closed, or other objects take precedence. */
+  readonly idle?: boolean;
   /** Only for objects of the Gateway API that are ours. */
   readonly facts?: GatewayApiFacts | undefined;
   /** Only for a ServiceRegistry that can be used. */
@@ -92,6 +94,7 @@ export function sameOutput(a: Output, b: Output): boolean {
     a.units.length === b.units.length &&
     a.units.every((unit, i) => sameUnit(unit, b.units[i] as CompiledUnit)) &&
     sameValue(a.diagnostics, b.diagnostics) &&
+    a.idle === b.idle &&
     sameValue(a.facts, b.facts)
   );
 }

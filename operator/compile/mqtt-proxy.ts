@@ -13,6 +13,7 @@ import { find, objects, type Parsed } from './inputs.ts';
 import { compileMqttPort } from './mqtt-port.ts';
 import { pipelineStateCell } from './pipelines.ts';
 import type { Place } from './references.ts';
+import { shortNameWarning } from './short-names.ts';
 import { reachOf } from './tenancy/servers.ts';
 import { optionalText } from './values.ts';
 
@@ -129,7 +130,9 @@ function redisOf(
     if (typeof text === 'string') redis[field] = text.replace(/\r?\n$/, '');
     else faults.push(diagnostic('ValueNotFound', origin, `spec.store.redis.${field}.valueFrom`, text.missing));
   }
-  const reach = reachOf(read, address.host, origin, { object: origin, path: 'spec.store.redis.address' });
+  const place = { object: origin, path: 'spec.store.redis.address' };
+  found.push(...shortNameWarning(read, address.host, origin, place));
+  const reach = reachOf(read, address.host, origin, place);
   if ('refused' in reach) faults.push(reach.refused);
   else if (reach.outside === true) redis.outside = true;
   found.push(...faults);

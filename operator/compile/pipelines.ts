@@ -332,7 +332,7 @@ function compileFilter(
   });
   const asked = insideOf(read, filter, (filter.from ?? source).origin, place);
   const retry = forwarderRetry(filter, policies, place);
-  const diagnostics = [...taken.diagnostics, ...missing, ...findings, ...asked.refused];
+  const diagnostics = [...taken.diagnostics, ...missing, ...findings, ...asked.refused, ...asked.warnings];
   if (retry.warning !== undefined) diagnostics.push(retry.warning);
   const { spec, upstreams, units } = taken;
   const kept = valuesIn(read, filter.schema, spec, values);

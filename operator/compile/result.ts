@@ -24,6 +24,8 @@ export interface CompileDelta {
   readonly removes: readonly string[];
   /** Current findings by object key, for objects whose findings have changed. Empty if there are none left. */
   readonly diagnostics: ReadonlyMap<string, readonly Diagnostic[]>;
+  /** Objects that have become idle (emit.ts), or are no longer so. Absent if none changed. */
+  readonly idle?: ReadonlyMap<string, boolean>;
   /** Facts that changed, by object key; null = the object is no longer ours. Absent if none changed. */
   readonly facts?: ReadonlyMap<string, GatewayApiFacts | null>;
   /** Registries that changed, by object key; null = it cannot be used any more. Absent if none changed. */

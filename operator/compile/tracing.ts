@@ -14,6 +14,7 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { TracingSpec } from '#operator/resources/tracing.ts';
 import type { Reader } from './graph.ts';
+import { shortNameWarning } from './short-names.ts';
 import { reachOf } from './tenancy/servers.ts';
 import { optionalText } from './values.ts';
 
@@ -46,10 +47,12 @@ export function compileTracing(
   const exporters = exportersOf(spec);
   const collectors = exporters.flatMap((exporter) => {
     const made = collectorOf(read, exporter, origin);
-    if ('url' in made) return [made];
-    diagnostics.push(
-      diagnostic('ExporterUnusable', origin, `spec.tracing.${exporter.path}.${made.field}`, made.message),
-    );
+    const path = `spec.tracing.${exporter.path}.${'url' in made ? (exporter.field ?? 'endpoint') : made.field}`;
+    if ('url' in made) {
+      diagnostics.push(...shortNameWarning(read, new URL(made.url).hostname, origin, { object: origin, path }));
+      return [made];
+    }
+    diagnostics.push(diagnostic('ExporterUnusable', origin, path, made.message));
     return [];
   });
   const attributes = boundedAttributes({ ...spec.tags, ...spec.attributes });

@@ -16,6 +16,7 @@ import { healthOf } from './health-checks.ts';
 import { type Place, type ServiceReference, serviceNamed, spokenOf } from './references.ts';
 import type { CompiledUnit } from './result.ts';
 import { serviceFindings } from './service-findings.ts';
+import { shortNameWarning } from './short-names.ts';
 import { policiesOf } from './policies.ts';
 import { discoveryOf } from './registries/pools.ts';
 import { reachOf } from './tenancy/servers.ts';
@@ -140,6 +141,7 @@ function upstreamOf(
     const address = addressOf(server.url);
     const path = use.fromUrl === true ? place.path : `${place.path}.servers[${index}].url`;
     const reach = reachOf(read, address.host, from, { ...place, path });
+    found.push(...shortNameWarning(read, address.host, from, { ...place, path }));
     if ('refused' in reach) {
       found.push(reach.refused);
       return [];

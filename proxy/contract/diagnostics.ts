@@ -275,6 +275,12 @@ export const diagnosticCodes = {
     remedy:
       'Use the current name or the number of the port. If the Service gets a second port, the path will answer 503.',
   },
+  ServerNameUnqualified: {
+    severity: 'warning',
+    title: 'Server name has no namespace',
+    cause: "Proxies look up a name such as `web` in their own namespace, not in the object's.",
+    remedy: 'Write `web.NAMESPACE.svc`, or name the Service in `service` of the pool.',
+  },
   BackendProtocolUnclear: {
     severity: 'warning',
     title: 'Service may need TLS',

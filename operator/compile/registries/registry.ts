@@ -4,20 +4,18 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { registryEndpoint } from '#operator/resources/registry/service-registry.ts';
 import { type Output, sameOutput } from '../emit.ts';
-import type { CellKind, InputKind, Reader } from '../graph.ts';
+import type { CellKind, Reader } from '../graph.ts';
 import { find } from '../inputs.ts';
 import type { RegistryAccess } from '../result.ts';
-import { tenancyInput } from '../tenancy/options.ts';
+import { shortNameWarning } from '../short-names.ts';
+import { operatorNamespace, tenancyInput } from '../tenancy/options.ts';
 import { reachOf } from '../tenancy/servers.ts';
 import { optionalText } from '../values.ts';
 import { admittedRegistries, mostRegistries } from './admitted.ts';
 
-/** The operator's namespace, or ''. */
-export const registriesHome: InputKind<string> = { name: 'registries-home', level: 0, absent: '' };
-
 /** With `tenancy: strict`, only registries in the operator's namespace may lead into the cluster. */
 export function isTenants(read: Reader, namespace: string): boolean {
-  return read.get(tenancyInput, '') === 'strict' && namespace !== read.get(registriesHome, '');
+  return read.get(tenancyInput, '') === 'strict' && namespace !== read.get(operatorNamespace, '');
 }
 
 /** Key: that of the object. */
@@ -56,6 +54,10 @@ export const registryCell: CellKind<Output> = {
       else outside ||= reach.outside === true;
     }
     const registry = faults.length === 0 ? { spec, credentials, outside } : undefined;
-    return { units: [], diagnostics: [...parsed.diagnostics, ...faults], registry };
+    const warnings = spec.endpoints.flatMap((written, index) => {
+      const place = { object: origin, path: `spec.endpoints[${index}]` };
+      return shortNameWarning(read, registryEndpoint(written)?.host ?? '', origin, place);
+    });
+    return { units: [], diagnostics: [...parsed.diagnostics, ...faults, ...warnings], registry };
   },
 };

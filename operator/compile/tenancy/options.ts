@@ -8,3 +8,6 @@ export type Tenancy = (typeof tenancies)[number];
 
 /** Key: ``. */
 export const tenancyInput: InputKind<Tenancy> = { name: 'tenancy', level: 0, absent: 'trusted' };
+
+/** The namespace of the operator and its proxies; `` outside a cluster. Key: ``. */
+export const operatorNamespace: InputKind<string> = { name: 'operator-namespace', level: 0, absent: '' };

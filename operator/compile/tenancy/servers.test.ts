@@ -97,7 +97,6 @@ describe('with `tenancy: strict` a server', () => {
   it.each([
     ['a name of the world', 'api.example.com'],
     ['an address that nobody knows', '10.0.0.99'],
-    ['a name that the search path completes', 'api'],
     ['an ExternalName', 'alias.team.svc'],
     ['a Service whose addresses a person states', 'written.team.svc'],
     ['one with some such addresses', 'mixed.team.svc'],
@@ -106,6 +105,11 @@ describe('with `tenancy: strict` a server', () => {
     ['a name that only looks like one of the cluster', 'api.team.svc.example.com'],
   ])('is kept out of the cluster by proxies if it is %s', (_title, host) => {
     expect(pool({ servers: [{ url: `http://${host}` }] })).toMatchObject({ servers: [`${host} outside`], found: [] });
+  });
+
+  it('is kept out of the cluster and gets a warning if the search path completes its name', () => {
+    const found = ['ServerNameUnqualified spec.filters[0].pools[0].servers[0].url'];
+    expect(pool({ servers: [{ url: 'http://api' }] })).toMatchObject({ servers: ['api outside'], found });
   });
 });
 

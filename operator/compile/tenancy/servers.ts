@@ -11,6 +11,7 @@ import { refusal } from '../grants.ts';
 import type { Reader } from '../graph.ts';
 import { find } from '../inputs.ts';
 import type { Place } from '../references.ts';
+import { shortNameWarning } from '../short-names.ts';
 import { addressUses, writtenSlices } from './addresses.ts';
 import { tenancyInput } from './options.ts';
 
@@ -36,9 +37,8 @@ interface AskedServers {
   readonly content: { readonly inside?: string[] };
   /** Without such a server the filter cannot do its work. */
   readonly refused: readonly Diagnostic[];
+  readonly warnings: readonly Diagnostic[];
 }
-
-const allAsked: AskedServers = { content: {}, refused: [] };
 
 /** The same for servers that a filter asks by itself, such as one that issues tokens. */
 export function insideOf(
@@ -47,15 +47,17 @@ export function insideOf(
   from: Origin,
   place: Place,
 ): AskedServers {
-  if (read.get(tenancyInput, '') !== 'strict') return allAsked;
   const inside: string[] = [];
   const refused: Diagnostic[] = [];
+  const warnings: Diagnostic[] = [];
   for (const { path, host } of serversIn(schema.spec, spec)) {
-    const reach = reachOf(read, host, from, { ...place, path: `${place.path}.${formatPath(path)}` });
+    const at = { ...place, path: `${place.path}.${formatPath(path)}` };
+    warnings.push(...shortNameWarning(read, host, from, at));
+    const reach = reachOf(read, host, from, at);
     if ('refused' in reach) refused.push(reach.refused);
     else if (reach.outside !== true) inside.push(host);
   }
-  return { content: { inside }, refused };
+  return { content: read.get(tenancyInput, '') === 'strict' ? { inside } : {}, refused, warnings };
 }
 
 /** By a name of the cluster's DNS, also that of one Pod of a Service, or by address. */

@@ -1,0 +1,25 @@
+// Warns about a server that is named like a Service of the object's namespace, as in `http://web`. Proxies look such a name up in
+// their own namespace. Its meaning stays, because objects may rely on that.
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Origin } from '#proxy/contract/units.ts';
+import { fleetInput } from './fleet.ts';
+import type { Reader } from './graph.ts';
+import { find } from './inputs.ts';
+import type { Place } from './references.ts';
+import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
+
+/** `from`: the object that states the server. */
+export function shortNameWarning(read: Reader, host: string, from: Origin, { object, path }: Place): Diagnostic[] {
+  if (!/^[a-z][a-z\d-]*$/.test(host) || host === 'localhost') return [];
+  const { namespace } = from;
+  const isCluster = read.get(fleetInput, '') !== null;
+  // Outside a cluster such names are common, and only a Service of that name suggests a mistake.
+  if (!isCluster && find(read, 'Service', namespace, host) === null) return [];
+  if (namespace === read.get(operatorNamespace, '') && read.get(tenancyInput, '') !== 'strict') return [];
+  const remedy = isCluster
+    ? `write \`${host}.${namespace}.svc\`, or the full name of another server`
+    : 'name it in `service` of a pool';
+  const message = `${JSON.stringify(host)} is looked up ${isCluster ? "in the gateway's namespace" : 'in DNS'}, so it does not mean Service ${namespace}/${host}; ${remedy}`;
+  return [diagnostic('ServerNameUnqualified', object, path, message)];
+}
