@@ -124,6 +124,8 @@ gatewayAPI:
   enabled: false
   # Create the GatewayClasses: always, never or auto. auto: if the cluster has their CRD and watchNamespaces is empty.
   createClasses: auto
+  # Also serve the GatewayClasses of Easegress's own controller, megaease.com/gateway-controller. Stop that controller first.
+  easegressClasses: false
   separate:
     # Offer the class <className>-separate, whose Gateways each get a Service in front of the release's proxies. The operator
     # may then write Services in its own namespace. See docs/gateway-addresses.md.
@@ -253,7 +255,7 @@ crds:
 rbac:
   # Create the roles that the operator needs. If false, you have to create them.
   create: true
-  # Add permissions for our kinds to the ClusterRoles view, edit and admin.
+  # Add permissions to the ClusterRoles view, edit and admin: for our kinds, and for those of the Gateway API that tenants need.
   aggregate: true
 
 # -- Admission webhook: reports mistakes when an object is applied ------------------------------------------------------

@@ -1,6 +1,7 @@
 // Explains which objects of the Gateway API are left to another controller, and why. Called by not-ours.ts.
 
 import { isService } from '#operator/compile/mesh/claims.ts';
+import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { gatewayGroup, parentRefSchema } from '#operator/resources/gateway/shared.ts';
 import { readableEntries } from '#operator/resources/gateway/read-strictly.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -8,9 +9,8 @@ import { readServiceMesh } from '#operator/resources/read-service-mesh.ts';
 
 export interface Ours {
   readonly controller: string;
+  readonly adoptedController: string | null;
   readonly className: string;
-  /** A class of our name needs no object. */
-  readonly classByName: boolean;
   /** If it names any, GatewayClasses are not read. */
   readonly namespaces: readonly string[];
 }
@@ -22,10 +22,15 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
       .filter(({ kind }) => ['GatewayClass', 'Gateway', 'ListenerSet'].includes(kind))
       .map((one) => [keyOf(one), one]),
   );
-  const ofClass = ({ name, spec }: RawObject): string | null =>
-    spec['controllerName'] === ours.controller
-      ? null
-      : `GatewayClass ${name} belongs to the controller ${quoted(spec['controllerName'])}`;
+  const ofClass = ({ name, spec: { controllerName } }: RawObject): string | null => {
+    if (controllerName === ours.controller || controllerName === (ours.adoptedController ?? ours.controller))
+      return null;
+    const hint =
+      controllerName === easegressGatewayController
+        ? ', whose classes are only served with `gatewayAPI.easegressClasses` in the chart'
+        : '';
+    return `GatewayClass ${name} belongs to the controller ${quoted(controllerName)}${hint}`;
+  };
 
   const ofGateway = ({ spec }: RawObject): string | null => {
     const { gatewayClassName: name } = spec;
@@ -35,7 +40,8 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     // The chart's further classes have such names.
     if (ours.namespaces.length > 0)
       return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quoted(name)}`;
-    return ours.classByName && name === ours.className ? null : `there is no GatewayClass ${quoted(name)}`;
+    // If our own class is missing, the Gateway has a finding with the remedy.
+    return name === ours.className ? null : `there is no GatewayClass ${quoted(name)}`;
   };
 
   const ofListenerSet = ({ namespace: own, spec }: RawObject): string | null => {

@@ -24,10 +24,12 @@ export interface GatewayApiRow {
 export function gatewayApiRow(
   judged: Pick<ObjectStatus, 'conditions' | 'gatewayApi'>,
   status: unknown,
-  { controller, generation }: { readonly controller: string; readonly generation: number },
+  { controllers, generation }: { readonly controllers: readonly (string | null)[]; readonly generation: number },
 ): GatewayApiRow {
   const stored = storedStatus.parse(status);
-  const ours = [...stored.parents, ...stored.ancestors].filter(({ controllerName }) => controllerName === controller);
+  const ours = [...stored.parents, ...stored.ancestors].filter(({ controllerName }) =>
+    controllers.includes(controllerName),
+  );
   const all = [...stored.conditions, ...ours.flatMap((entry) => entry.conditions)];
   const { gatewayApi: wanted } = judged;
   // A route without a Gateway and a policy that no route uses get no status.

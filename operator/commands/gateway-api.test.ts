@@ -124,7 +124,7 @@ describe('commands and the Gateway API', () => {
     });
     const parents = [entry('them', 'False', 'Theirs'), entry('us', 'True', 'Accepted'), entry('us', 'False', 'Ours')];
     const row = (status: object, generation = 1) =>
-      gatewayApiRow({ conditions: [] }, status, { controller: 'us', generation });
+      gatewayApiRow({ conditions: [] }, status, { controllers: ['us'], generation });
     expect(row({ parents })).toMatchObject({ conditions: [{ reason: 'Ours' }], outdated: false });
     expect([row({ parents }, 2).outdated, row({}).outdated]).toEqual([true, false]);
     expect(row({ ...parents[1], addresses: [{ value: '192.0.2.1' }] }).addresses).toEqual(['192.0.2.1']);

@@ -68,7 +68,8 @@ export function rowsOfOperator({ statuses }: OperatorPages): ObjectRow[] {
 /** Conditions as they stand in the objects; what an Ingress has instead is judged here. */
 export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[] {
   const why = reasons(input);
-  const { controller } = input.compiler.ingress ?? ingressOfFiles;
+  const { controller, adoptedController } = input.compiler.ingress ?? ingressOfFiles;
+  const controllers = [controller, adoptedController];
   return input.objects.flatMap((object): ObjectRow[] => {
     const key = keyOf(object);
     const observed = input.observed.get(key);
@@ -92,7 +93,7 @@ export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[
       return [{ kind, namespace, name, conditions, addresses: [], findings, outdated, notOurs }];
     }
     if (resourceKindsByName.get(kind)?.status === 'gateway' && notOurs === null) {
-      const stored = gatewayApiRow(judged, observed.status, { controller, generation });
+      const stored = gatewayApiRow(judged, observed.status, { controllers, generation });
       return [{ kind, namespace, name, ...stored, findings, notOurs }];
     }
     const conditions = notOurs === null ? conditionsOf(observed, input.className) : [];

@@ -34,6 +34,7 @@ const taken = [
   '--config-maps',
   '--custom-filters-from',
   '--default-certificate',
+  '--easegress-gateway-classes',
   '--external-names',
   '--fleet-ports',
   '--function-namespaces',

@@ -111,6 +111,10 @@ export interface ParentFacts {
   readonly index: number;
   /** `namespace/name` of the Gateway, if the parent is a ListenerSet. */
   readonly gateway?: string;
+  /** The `controllerName` of the Gateway's class, if it is not the operator's own. */
+  readonly controller?: string;
+  /** The route serves no request on this parent's listeners. */
+  readonly idle?: true;
   readonly refused?: Fault<RouteRefusal> | undefined;
 }
 

@@ -66,6 +66,12 @@ export function serverBefore(read: Reader, port: number, match: HostMatch | null
   return read.get(hostClaims, key) === null ? '' : read.get(hostOwnerCell, key);
 }
 
+/** Whether the server gets the requests for one of these hosts. None stands for any host. */
+export function ownsAny(read: Reader, port: number, hosts: readonly HostMatch[], { origin }: Source): boolean {
+  const own = `${origin.namespace}/${origin.name}`;
+  return (hosts.length === 0 ? [null] : hosts).some((match) => [own, ''].includes(serverBefore(read, port, match)));
+}
+
 /** Warnings about hosts for which another server has precedence, except `lost` ones, which have their own findings. */
 export function hostConflicts(
   read: Reader,

@@ -14,7 +14,7 @@ import { emit, emitOver, type Output, sameOutput, type Source } from './emit.ts'
 import { fleetInput } from './fleet.ts';
 import type { CellKind, Reader } from './graph.ts';
 import { hostsOf } from './host-matches.ts';
-import { hostConflicts, precedenceOf } from './hosts.ts';
+import { hostConflicts, ownsAny, precedenceOf } from './hosts.ts';
 import { objects, type Parsed } from './inputs.ts';
 import { meshBackend } from './mesh/ingress.ts';
 import { mqttBackend } from './mqtt-proxy.ts';
@@ -57,7 +57,7 @@ export const serverCell: CellKind<Output> = {
     if (attached.listener === null) return { units: [], diagnostics: [...found, ...ineffective] };
     const { listener, closed, https } = attached;
     const compiled = compileServer(read, { ...parsed, object, closed }, { listener, https, before });
-    return { units: compiled.units, diagnostics: [...found, ...compiled.diagnostics, ...ineffective] };
+    return { ...compiled, diagnostics: [...found, ...compiled.diagnostics, ...ineffective] };
   },
 };
 
@@ -138,7 +138,13 @@ function compileServer(
     content.certificates = certificates.map(({ unit }) => unit.name);
     units.push(...certificates);
   }
-  return { units: [emit('owner', `owner/${owner}`, content, [source]), ...rules, ...units], diagnostics };
+  const serves = ({ unit }: CompiledUnit): boolean =>
+    unit.kind === 'rule' &&
+    unit.content.paths.some(({ pipeline }) => pipeline !== null) &&
+    ownsAny(read, spec.port, unit.content.hosts, source);
+  // A server without paths may be there for its port or its certificates.
+  const idle = server.closed || (spec.rules.some(({ paths }) => paths.length > 0) && !rules.some(serves));
+  return { units: [emit('owner', `owner/${owner}`, content, [source]), ...rules, ...units], diagnostics, idle };
 }
 
 interface Judging {

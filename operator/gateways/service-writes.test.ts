@@ -15,7 +15,7 @@ function serverWith(specs: Readonly<Record<string, object | number>>, version = 
 }
 
 const gateways = { gatewayClassName: 'edge' };
-const ask = (server: ReturnType<typeof serverWith>): Promise<boolean> => hasLeft(server, 'Gateway/shop/web', 'ours');
+const ask = (server: ReturnType<typeof serverWith>): Promise<boolean> => hasLeft(server, 'Gateway/shop/web', ['ours']);
 
 describe('the Service of a Gateway that compile does not know', () => {
   it.each([

@@ -53,12 +53,16 @@ export async function deleteService({ client, path }: Place, { name, uid }: Pres
  * Whether the Gateway is gone or has moved to a class of another controller. Compile cannot tell that from a watch that has
  * not started or a class that is missing for a moment, and a deleted load balancer does not get its address back.
  */
-export async function hasLeft(client: Requester, gateway: string, controller: string): Promise<boolean> {
+export async function hasLeft(
+  client: Requester,
+  gateway: string,
+  controllers: readonly (string | null)[],
+): Promise<boolean> {
   const [, namespace = '', name = ''] = gateway.split('/');
   const found = await find(client, `namespaces/${encodeURIComponent(namespace)}/gateways`, name);
   if (found === null) return true;
   const itsClass = await find(client, 'gatewayclasses', specText(found, 'gatewayClassName'));
-  return itsClass !== null && specText(itsClass, 'controllerName') !== controller;
+  return itsClass !== null && !controllers.includes(specText(itsClass, 'controllerName'));
 }
 
 /** Uses a list, because the operator has no right to `get` these kinds. Older CRDs have only `v1beta1`. */

@@ -22,8 +22,8 @@ import { applyService, deleteService, hasLeft, type Place } from './service-writ
 
 export interface ServicesKit extends WatchKit {
   readonly options: ServiceOptions;
-  /** The controllerName of our GatewayClasses. */
-  readonly controller: string;
+  /** The controller names of our GatewayClasses. */
+  readonly controllers: readonly (string | null)[];
   readonly leadership: Leadership;
 }
 
@@ -216,11 +216,11 @@ export class GatewayServices implements AsyncDisposable {
   }
 
   private async remove(service: PresentService): Promise<void> {
-    const { client, controller, leadership, log } = this.kit;
+    const { client, controllers, leadership, log } = this.kit;
     const { gateway, name } = service;
     const isUnused =
       this.gateways.get(gateway) === 'shared' ||
-      ((await hasLeft(client, gateway, controller)) && !this.gateways.has(gateway));
+      ((await hasLeft(client, gateway, controllers)) && !this.gateways.has(gateway));
     if (!isUnused || !leadership.mayWrite()) return;
     await deleteService(this.place, service);
     log.info({ object: gateway, name }, 'deleted the Service of a Gateway');

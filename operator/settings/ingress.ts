@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { oneOf, takeSettings } from '#proxy/process/flags.ts';
 import { configOptions } from '#operator/nginx/config.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
+import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { ingressController } from '#operator/resources/ingress/class.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
 import { knativeFields, servedKnativeClass } from './knative.ts';
@@ -56,6 +57,7 @@ export const ingressFields = {
     .min(1)
     .prefault(ingressController)
     .describe('`spec.controller` of the IngressClasses to serve'),
+  easegressGatewayClasses: off.describe(`in a cluster, also serve the GatewayClasses of ${easegressGatewayController}`),
   externalNames: off.describe('allow Services of type ExternalName as backends of Ingresses'),
   nginxClass: z
     .string()
@@ -104,6 +106,7 @@ export function ingressOptionsOf(
     publicHttps: ingressPublicPort === 0 ? https : ingressPublicPort,
     alwaysOpen: kubernetes,
     controller: settings.ingressController,
+    adoptedController: !kubernetes || settings.easegressGatewayClasses ? easegressGatewayController : null,
     className: settings.ingressClass,
     classByName: !kubernetes || namespace.length > 0,
     classless: !kubernetes,

@@ -1,10 +1,11 @@
 // Computes an object's conditions from findings and acks. Pure: it reads no clock, writes nothing and prints nothing.
 // Its only state is `previous`, which in Kubernetes is the object's own status. Within one generation, Programmed goes
-// from True to False only on a rejection, never because sessions are lost, silent, joining or missing.
+// from True to False only on a rejection, by compile or by a proxy, never because sessions are lost, silent, joining or
+// missing.
 //
 //   Accepted      what a person wrote can be understood and served
 //   ResolvedRefs  every name in it leads to something
-//   Programmed    every counted proxy runs what was compiled from it (live units aside)
+//   Programmed    it serves requests, and every counted proxy runs what was compiled from it (live units aside)
 
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import type { AckState, SessionAcks } from './acks.ts';
@@ -64,6 +65,8 @@ export interface ConditionInput {
   readonly diagnostics: readonly Diagnostic[];
   /** The object's units, except live ones: name → inputs, null = any inputs. */
   readonly units: WantedUnits;
+  /** None of its paths serves a request. */
+  readonly idle?: boolean;
   readonly acks: AckState;
   /** The object's last known conditions. */
   readonly previous: readonly Condition[];
@@ -143,6 +146,11 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
   const waiting = input.diagnostics.filter(({ code }) => code === 'HostPending');
   if (waiting.length > 0)
     return { ...about, status: 'Unknown', reason: conditionReasons.pending, message: told(waiting) };
+  if (input.idle === true) {
+    return errors.length > 0
+      ? no(conditionReasons.refused, told(errors))
+      : no(conditionReasons.unused, 'Not in use: other objects take precedence for all of its requests.');
+  }
   if (units.size === 0) {
     return errors.length > 0
       ? no(conditionReasons.refused, 'The object has errors, so no proxy runs it.')
@@ -214,8 +222,12 @@ function firstRejection(
 function told(diagnostics: readonly Diagnostic[]): string {
   const [first, ...more] = diagnostics;
   if (first === undefined) return 'The proxy gave no reason.';
-  const text = first.path === '' ? first.message : `${first.path}: ${first.message}`;
+  const text = findingText(first);
   return more.length === 0 ? text : `${text} (and ${more.length} more)`;
+}
+
+export function findingText({ path, message }: Diagnostic): string {
+  return path === '' ? message : `${path}: ${message}`;
 }
 
 /** Messages are cut to stay readable, although the CRDs allow 32,768 characters. */

@@ -1,9 +1,8 @@
 // Statuses as text for the terminal: a line per object that changed, and one per further finding. Writes nothing itself.
 // Text from objects is shown without control characters, so that a manifest cannot steer a terminal.
 
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { visible } from '#proxy/primitives/control-characters.ts';
-import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
+import { type Condition, conditionReasons, conditionTypes, findingText } from './conditions.ts';
 import type { ObjectStatus } from './status.ts';
 
 const mostFindings = 10;
@@ -21,23 +20,19 @@ export function printChanges(
     };
     const state = registrySummary(status) ?? functionSummary(status) ?? (summary(status.conditions) || 'accepted');
     const quoted = status.conditions.flatMap(
-      ({ message }) => status.diagnostics.find((one) => message.startsWith(textOf(one))) ?? [],
+      ({ message }) => status.diagnostics.find((one) => message.startsWith(findingText(one))) ?? [],
     );
-    return [`${titleOf(key)}${where(quoted[0]?.path ?? '')}: ${state}`, ...furtherFindings(status, where)]
+    return [`${titleOf(key)}${where(quoted[0]?.path ?? '')}: ${state}`, ...furtherFindings(status, state, where)]
       .map(visible)
       .join('\n    ');
   });
 }
 
 /** Lists the findings that the conditions only count, so that the user can fix them all at once. */
-function furtherFindings({ diagnostics, conditions }: ObjectStatus, where: (path: string) => string): string[] {
-  const further = diagnostics.filter((one) => !conditions.some(({ message }) => message.startsWith(textOf(one))));
-  const shown = further.slice(0, mostFindings).map((one) => textOf(one) + where(one.path));
+function furtherFindings({ diagnostics }: ObjectStatus, state: string, where: (path: string) => string): string[] {
+  const further = diagnostics.filter((one) => !state.includes(findingText(one)));
+  const shown = further.slice(0, mostFindings).map((one) => findingText(one) + where(one.path));
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
-}
-
-function textOf({ path, message }: Diagnostic): string {
-  return path === '' ? message : `${path}: ${message}`;
 }
 
 /** Null for other kinds, and if nothing is known about the registry itself. */

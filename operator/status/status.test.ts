@@ -96,7 +96,7 @@ describe('status table', () => {
     const { change } = start(server('a', 'p'), pipeline('p', 'x'));
     const changed = change({ type: 'delete', key: 'Pipeline/default/p' });
     expect(printChanges(changed, (key) => (key.startsWith('HTTP') ? 'a.yaml:1' : ''))).toEqual([
-      'HTTPServer default/a (a.yaml:1): unresolved (PipelineNotFound), spec.rules[0].paths[0].backend: Pipeline default/p does not exist; create it or correct the name; live',
+      'HTTPServer default/a (a.yaml:1): unresolved (PipelineNotFound), spec.rules[0].paths[0].backend: Pipeline default/p does not exist; create it or correct the name',
       'Pipeline default/p: removed',
     ]);
   });

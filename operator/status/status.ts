@@ -86,6 +86,7 @@ export function createStatusTable(
   const expiry = new ExpiryWatch(now);
   const brokers = new BrokerIndex();
   const entries = new Map<string, Entry>();
+  const idle = new Set<string>();
   const units = new UnitIndex();
   const facts = new FactsIndex();
   const statuses = new Map<string, ObjectStatus>();
@@ -117,6 +118,11 @@ export function createStatusTable(
     backends.take(delta);
     brokers.take(delta);
     expiry.take(delta, dirty);
+    for (const [key, isIdle] of delta.idle ?? []) {
+      if (isIdle) idle.add(key);
+      else idle.delete(key);
+      dirty.add(key);
+    }
     for (const [key, diagnostics] of delta.diagnostics) {
       const entry = entries.get(key);
       if (entry !== undefined) entry.diagnostics = diagnostics;
@@ -174,7 +180,7 @@ export function createStatusTable(
         // A non-leader knows less about the fleet than the leader recorded in the object.
         const previous = [...(before?.conditions ?? []), ...stored(key)];
         const wanted = brokers.isSuspended(object) ? new Map<string, null>() : units.unitsOf(key);
-        const input = { generation, diagnostics, units: wanted, acks, previous };
+        const input = { generation, diagnostics, units: wanted, idle: idle.has(key), acks, previous };
         const special = specials.find(({ kind }) => kind === object.kind);
         const own =
           special !== undefined

@@ -31,7 +31,13 @@ afterAll(() => namespace[Symbol.dispose]());
 
 function start(release: string, leadership: Leadership = soleLeadership): GatewayServices {
   const kit = { client: namespace.client, clock: systemClock, random: () => 0.5, log: silent, leadership };
-  const services = new GatewayServices({ ...kit, namespace: namespace.name, release, options, controller: 'a.test/b' });
+  const services = new GatewayServices({
+    ...kit,
+    namespace: namespace.name,
+    release,
+    options,
+    controllers: ['a.test/b'],
+  });
   started.push(services);
   return services;
 }

@@ -1,6 +1,7 @@
 // What `gatewayAPI.enabled` lets the operator do.
 
 import { describe, expect, it } from 'vitest';
+import { ingressOptionsOf } from '#operator/settings/ingress.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { render } from '#test/support/chart.ts';
 
@@ -20,5 +21,25 @@ describe('gatewayAPI.enabled', () => {
       expect([roles.includes(`"${plural}"`), roles.includes(`"${plural}/status"`)], plural).toEqual([enabled, enabled]);
     }
     expect(roles.includes('"configmaps"')).toBe(enabled);
+  });
+});
+
+describe('gatewayAPI.easegressClasses', () => {
+  it.each([false, true])('is %s, and decides whether the classes of Easegress are served', async (easegressClasses) => {
+    const { args } = (await render({ gatewayAPI: { enabled: true, easegressClasses } })).workload('operator');
+    const { adoptedController } = ingressOptionsOf(readOperatorSettings(args.slice(1), {}));
+    expect(adoptedController).toBe(easegressClasses ? 'megaease.com/gateway-controller' : null);
+  });
+});
+
+describe('the role edit', () => {
+  const routes = ['httproutes', 'grpcroutes', 'listenersets', 'backendtlspolicies'];
+  it.each([
+    [{}, undefined],
+    [{ tenancy: 'strict' }, ['referencegrants']],
+    [{ gatewayAPI: { enabled: true } }, ['referencegrants', ...routes]],
+  ])('may write the kinds of the Gateway API that tenants need with %j', async (values, resources) => {
+    const rules = (await render(values)).field('ClusterRole', ':edit', 'rules') as { resources: string[] }[];
+    expect(rules[1]?.resources).toEqual(resources);
   });
 });

@@ -17,6 +17,11 @@ let http = 0;
 let https = 0;
 
 const services = ['exact', 'prefix', 'deep', 'wild', 'rest', 'acme'];
+const solvedHosts = ['shop.test', 'web.test', 'solved.foo.com'];
+
+function ofGatewayApi(kind: string, name: string, spec: object) {
+  return { apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name }, spec };
+}
 
 beforeAll(async () => {
   http = await reservePort();
@@ -76,6 +81,24 @@ beforeAll(async () => {
             { namespace: 'thieves' },
           ),
           ...service('acme', 1, { namespace: 'thieves' }),
+        ),
+        'routes.yaml': manifest(
+          ofGatewayApi('Gateway', 'edge', {
+            gatewayClassName: 'easegress',
+            listeners: [{ name: 'http', protocol: 'HTTP', port: http }],
+          }),
+          ...['one', 'two'].map((token) =>
+            ofGatewayApi('HTTPRoute', `solver-${token}`, {
+              parentRefs: [{ name: 'edge' }],
+              hostnames: solvedHosts,
+              rules: [
+                {
+                  matches: [{ path: { type: 'Exact', value: `/.well-known/acme-challenge/${token}` } }],
+                  backendRefs: [{ kind: 'Service', name: 'acme', port: 80, weight: 1 }],
+                },
+              ],
+            }),
+          ),
         ),
       },
     }),
@@ -260,6 +283,11 @@ describe('a challenge', () => {
     expect(await served('web.test', '/.well-known/acme-challenge/token2')).toBe(503);
     expect((await world.get(http, '/', 'web.test')).body).toBe('mocked');
     expect(world.findings('Ingress web-solver')).toEqual(['HostConflict spec.rules']);
+  });
+
+  it.each(solvedHosts)('is answered by each solver HTTPRoute of %s', async (host) => {
+    for (const token of ['one', 'two']) expect(await served(host, `/.well-known/acme-challenge/${token}`)).toBe('acme');
+    expect(await served('solved.foo.com', '/')).toBe('wild');
   });
 });
 

@@ -71,9 +71,9 @@ export class WriterWorld implements Disposable {
     });
     for (const object of objects) this.store(object);
     for (const [key, status] of Object.entries(before)) this.overwrite(key, status, ['easegress/easegress']);
-    const controllerName = ingressOfFiles.controller;
+    const { controller: controllerName, adoptedController } = ingressOfFiles;
     const conditions = (key: string) =>
-      storedConditions(key, this.statusOf(key), { className: 'easegress', controllerName });
+      storedConditions(key, this.statusOf(key), { className: 'easegress', controllerName, adoptedController });
     this.statuses = createStatusTable(() => 0, conditions);
     const leadership: Leadership = {
       leading: true,
@@ -98,7 +98,7 @@ export class WriterWorld implements Disposable {
       },
       addresses,
       className: 'easegress',
-      gatewayApi: { controllerName },
+      gatewayApi: { controllerName, adoptedController },
       instance: 'operator-1',
       fleetKnown: () => this.fleetKnown,
       clock: this.clock,

@@ -43,7 +43,8 @@ export const attachmentCell: CellKind<RouteAttachment> = {
       }
       const offered = parent.startsWith('Gateway/') ? state.listeners : (state.sets[parent]?.listeners ?? []);
       const { accepting, reason, message } = select(read, { origin, hostnames }, { title, offered, reference });
-      parents.push({ index, gateway, parent, reason, message, sections: accepting.map(({ spec }) => spec.name) });
+      const sections = accepting.map(({ spec }) => spec.name);
+      parents.push({ index, gateway, parent, controller: state.controller, reason, message, sections });
       if (reason !== 'Accepted') diagnostics.push(diagnostic('RouteNotAttached', origin, path, message));
       else if (accepting.every(({ served }) => served === null) && state.unserved?.reason !== 'Pending') {
         const text = `no listener of ${title} that accepts the route is served; correct the errors of the ${reference.kind}`;

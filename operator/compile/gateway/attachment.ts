@@ -44,6 +44,8 @@ export interface ParentVerdict {
   readonly gateway: string;
   /** The object key of the Gateway or ListenerSet. */
   readonly parent: string;
+  /** See ParentFacts. */
+  readonly controller: string | undefined;
   readonly reason: ParentReason;
   readonly message: string;
   /** Names of the listeners that accept the route, served or not. Empty unless the reason is `Accepted`. */

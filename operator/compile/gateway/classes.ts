@@ -6,7 +6,7 @@ import { defaultFleet, fleetAnnotation, placementAnnotation } from '#operator/re
 import { type Output, sameOutput } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
 import type { CellKind, Reader } from '../graph.ts';
-import { ingressOptions } from '../ingress/options.ts';
+import { type IngressOptions, ingressOptions } from '../ingress/options.ts';
 import { find } from '../inputs.ts';
 import type { Placement } from './attachment.ts';
 
@@ -25,7 +25,9 @@ export function classOf(read: Reader, name: string): ClassState {
     return classByName && name === className ? shared : { state: 'missing' };
   }
   const { object, source } = parsed;
-  if (object?.spec.controllerName !== read.get(ingressOptions, '').controller) return { state: 'other' };
+  const { controller, adoptedController } = read.get(ingressOptions, '');
+  if (object === null || ![controller, adoptedController].includes(object.spec.controllerName))
+    return { state: 'other' };
   const refused = (path: readonly string[], message: string): ClassState => ({
     state: 'refused',
     finding: diagnostic('GatewayNotAccepted', source.origin, formatPath(path), message),
@@ -52,6 +54,20 @@ export function classOf(read: Reader, name: string): ClassState {
   // A folder has one address and no Services.
   if (placement === 'shared' || read.get(fleetInput, '') === null) return shared;
   return { state: 'ours', placement: { kind: 'separate', fleet: fleet ?? defaultFleet } };
+}
+
+/** For a class that is ours: its `controllerName`, unless that is the operator's own. Status must repeat it. */
+export function adoptedControllerOf(read: Reader, name: string): { readonly controller?: string } {
+  const controller = find(read, 'GatewayClass', '', name)?.object?.spec.controllerName;
+  return controller === undefined || controller === read.get(ingressOptions, '').controller ? {} : { controller };
+}
+
+/** What to do about a class that does not exist. The chart only creates its classes if their CRD is there before it. */
+export function missingClassRemedy(name: string, { className, controller }: IngressOptions): string {
+  if (`${name}-`.startsWith(`${className}-`)) {
+    return `if the CRDs of the Gateway API were installed after the chart, run \`helm upgrade\` again to create it; otherwise create it with \`controllerName: ${controller}\``;
+  }
+  return `to have this gateway serve the Gateway, set \`gatewayClassName: ${className}\``;
 }
 
 /** Key: the object key. */

@@ -18,7 +18,7 @@ import { listenerContent, listenerOf } from '../port-settings.ts';
 import type { CompiledUnit } from '../result.ts';
 import { attachmentCell } from './attach.ts';
 import { gatewayRoutes } from './claims.ts';
-import { classOf } from './classes.ts';
+import { classOf, missingClassRemedy } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
 import { allListeners, type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
 import { certificateName, listenerCertificates } from './listener-certificates.ts';
@@ -90,10 +90,11 @@ function factsOf({ facts, served }: ListenerState, attachedRoutes: number, lost:
 }
 
 function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: GatewaySpec): Diagnostic[] {
-  const { className, classByName, classless } = read.get(ingressOptions, '');
+  const options = read.get(ingressOptions, '');
+  const { classByName, classless } = options;
   // Without permission to read classes, a missing one cannot be detected.
   if ((classByName && !classless) || classOf(read, gatewayClassName).state !== 'missing') return [];
-  const message = `GatewayClass ${gatewayClassName} does not exist; to have this gateway serve the Gateway, set \`gatewayClassName: ${className}\``;
+  const message = `GatewayClass ${gatewayClassName} does not exist; ${missingClassRemedy(gatewayClassName, options)}`;
   return [diagnostic('GatewayClassNotFound', source.origin, 'spec.gatewayClassName', message)];
 }
 

@@ -13,7 +13,7 @@ import type { CellKind, Reader } from '../graph.ts';
 import { listenerOf } from '../port-settings.ts';
 import { isStrict } from '../tenancy/hosts.ts';
 import type { Placement, ServedListener } from './attachment.ts';
-import { classOf } from './classes.ts';
+import { adoptedControllerOf, classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
 import { secretsOf } from './listener-certificates.ts';
 import {
@@ -46,6 +46,8 @@ export interface ListenerState {
 
 export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'> {
   readonly placement: Placement;
+  /** See ParentFacts. */
+  readonly controller?: string;
   readonly listeners: readonly ListenerState[];
   readonly diagnostics: readonly Diagnostic[];
   /** The ListenerSets that it admits, by object key. */
@@ -103,7 +105,16 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
       isOpen &&
       placement.kind === 'separate' &&
       allListeners({ listeners, sets }).some((each) => isAccepted(each) && each.bindPort === null);
-    return { placement, refused, unserved: isWaiting ? waiting : faultOf(obstacle), listeners, sets, diagnostics };
+    const unserved = isWaiting ? waiting : faultOf(obstacle);
+    return {
+      placement,
+      refused,
+      unserved,
+      listeners,
+      sets,
+      diagnostics,
+      ...adoptedControllerOf(read, spec.gatewayClassName),
+    };
   },
 };
 

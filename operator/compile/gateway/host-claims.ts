@@ -10,9 +10,12 @@ import { parentOf } from './claims.ts';
 import { classOf } from './classes.ts';
 import { hostMatchOf } from './hostnames.ts';
 import { admits, gatewayBehind } from './listener-sets.ts';
+import { isSolver } from './solvers.ts';
 
 export function claimedHosts(object: TypedObject): (HostMatch | null)[] {
-  if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') return object.spec.hostnames.map(hostMatchOf);
+  if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') {
+    return object.spec.hostnames.filter((hostname) => !isSolver(object, hostname)).map(hostMatchOf);
+  }
   if (object.kind !== 'Gateway' && object.kind !== 'ListenerSet') return [];
   return object.spec.listeners
     .map(({ hostname = '' }) => hostMatchOf(hostname))

@@ -12,7 +12,7 @@ import { memberOrigin, memberTitle } from '../ingress/member-id.ts';
 import { servedMembers } from '../ingress/order.ts';
 import { areaOf, seniority } from '../tenancy/areas.ts';
 import { holderAgainst } from '../tenancy/holders.ts';
-import { hostRefusal, isStrict, pendingFinding } from '../tenancy/hosts.ts';
+import { hostRefusal, isStrict, mayAnswerFor, pendingFinding } from '../tenancy/hosts.ts';
 import type { ServedListener } from './attachment.ts';
 import { type Bypass, bypassesOf } from './bypasses.ts';
 import { covers, hostMatchOf } from './hostnames.ts';
@@ -33,6 +33,8 @@ export interface HostVerdict {
   readonly share: HostShare | null;
   readonly diagnostics: readonly Diagnostic[];
   readonly bypasses?: readonly Bypass[];
+  /** An HTTPServer gets all requests for the hostname. */
+  readonly isTaken?: true;
 }
 
 interface Hosted {
@@ -54,11 +56,25 @@ export function hostVerdict(read: Reader, hosted: Hosted): HostVerdict {
   const server = serverBefore(read, listener.port, hostMatchOf(hostname));
   if (server !== '') {
     const message = `HTTPServer ${server} also serves ${textOf(hostname)} on port ${listener.port} and takes precedence, so this route gets no requests there; use another hostname`;
-    return { share: alone, diagnostics: [diagnostic('HostConflict', hosted.origin, fieldOf(hosted), message)] };
+    const diagnostics = [diagnostic('HostConflict', hosted.origin, fieldOf(hosted), message)];
+    return { share: alone, diagnostics, isTaken: true };
   }
   if (read.get(ingressPortCell, listener.scheme) !== listener.unit) return { share: alone, diagnostics: [] };
   const { yielding, closed, ...found } = amongIngresses(read, hosted);
   return { share: { except, yielding, closed }, ...found };
+}
+
+/** For the exact hostname of a solver (solvers.ts). Null if it may answer the challenges. */
+export function challengeRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
+  const { origin, listener, hostname } = hosted;
+  const isAllowed =
+    listener.placement.kind === 'shared'
+      ? !isStrict(read) || mayAnswerFor(read, origin.namespace, hostname)
+      : listener.gateway.startsWith(`${origin.namespace}/`) ||
+        !listener.narrower.some((other) => covers(other, hostname));
+  if (isAllowed) return null;
+  const message = `${hostname} belongs to an object in another namespace, so its challenges are not answered from here; request the certificate there`;
+  return diagnostic('ChallengeNotAllowed', origin, fieldOf(hosted), message);
 }
 
 function tenancyRefusal(read: Reader, hosted: Hosted): Diagnostic | null {

@@ -21,8 +21,9 @@ import { backendIdentity } from './client-certificate.ts';
 import { hostMatchOf } from './hostnames.ts';
 import { claimKeys, olderRoute } from './match-claims.ts';
 import { matchesOf, type RouteObject } from './matches.ts';
-import { type HostShare, hostVerdict } from './route-hosts.ts';
+import { challengeRefusal, type HostShare, hostVerdict } from './route-hosts.ts';
 import { RuleActions } from './rule-actions.ts';
+import { isSolver } from './solvers.ts';
 
 type ParsedRoute = Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>;
 
@@ -34,6 +35,8 @@ interface Compiling {
   readonly diagnostics: Diagnostic[];
   /** Set if the route has too many paths. All of its matches then answer 503. */
   readonly excess: Diagnostic | null;
+  /** Collects the listeners on which the route serves requests. */
+  readonly serving: Set<ServedListener>;
 }
 
 /** Each match has a path for each backend on each listener. */
@@ -61,9 +64,12 @@ export const routeCell: CellKind<Output> = {
     const diagnostics = [...parsed.diagnostics, ...attachment.diagnostics, ...matchesOf(route).diagnostics];
     const excess = excessOf(parsed, route, attachment);
     if (excess !== null) diagnostics.push(excess);
-    const compiling = { read, parsed, route, actions, diagnostics, excess };
+    const compiling = { read, parsed, route, actions, diagnostics, excess, serving: new Set<ServedListener>() };
     const byUnit = Map.groupBy(attachment.listeners, ({ listener }) => listener.unit);
-    const units = [...byUnit].flatMap(([unit, listeners]) => portUnits(compiling, unit, listeners));
+    const units = [...byUnit].flatMap(([unit, listeners]) => [
+      ...portUnits(compiling, unit, listeners),
+      ...solverUnits(compiling, unit, listeners),
+    ]);
     const served = units.length === 0 ? [] : [...units, ...actions.units];
     // Status reports on references even if the route is not served.
     if (units.length === 0 && attachment.parents.length > 0) {
@@ -93,19 +99,56 @@ function portUnits(compiling: Compiling, unit: string, listeners: readonly Attac
   const { read, parsed, route } = compiling;
   const rules = listeners.flatMap((attached) => listenerRules(compiling, attached));
   if (rules.length === 0) return [];
-  const { kind, namespace, name, createdAt } = route;
-  const precedence = { rank: 1, createdAt, key: `${namespace}/${name} ${kind}` };
-  const names = rules.map((rule) => rule.unit.name);
-  const content: OwnerContent = { ...ownerContent(unit, precedence, names), merged: true };
+  const content: OwnerContent = { ...ownerOf(route, unit, rules), merged: true };
   const first = listeners[0]?.listener;
   if (isStrict(read) && first?.placement.kind === 'shared') {
     content.keepsHosts = true;
     const parents = listeners.map(({ listener }) => listener.parent.split('/')[1] ?? '');
-    if (first.scheme === 'https') content.certificateNamespaces = [...new Set([namespace, ...parents])].toSorted();
+    if (first.scheme === 'https')
+      content.certificateNamespaces = [...new Set([route.namespace, ...parents])].toSorted();
   }
-  const port = unit.slice(unit.lastIndexOf(':') + 1);
+  return [emit('owner', ownerName(route, unit), content, [parsed.source]), ...rules];
+}
+
+function solverUnits(compiling: Compiling, unit: string, listeners: readonly AttachedListener[]): CompiledUnit[] {
+  const { read, parsed, route } = compiling;
+  const rules = listeners.flatMap(({ listener, hostnames }) => {
+    const hosts = hostnames.flatMap((hostname) => {
+      if (!isSolver(route, hostname)) return [];
+      const refusal = challengeRefusal(read, { route, origin: parsed.source.origin, listener, hostname });
+      if (refusal !== null) compiling.diagnostics.push(refusal);
+      return refusal === null ? (hostMatchOf(hostname) ?? []) : [];
+    });
+    if (hosts.length === 0) return [];
+    const content: RuleContent = { hosts, ipFilter: null, paths: pathsOf(compiling, listener, wholeHost) };
+    if (isWorking(compiling, wholeHost)) compiling.serving.add(listener);
+    return [emit('rule', `${ruleName(route, listener)}/challenges`, content, [parsed.source])];
+  });
+  if (rules.length === 0) return [];
+  const content: OwnerContent = { ...ownerOf(route, unit, rules), challenges: true };
+  return [emit('owner', `${ownerName(route, unit)}/challenges`, content, [parsed.source]), ...rules];
+}
+
+const wholeHost: HostShare = { except: [], yielding: [], closed: false };
+
+function ownerOf({ kind, namespace, name, createdAt }: RouteObject, unit: string, rules: CompiledUnit[]): OwnerContent {
+  const names = rules.map((rule) => rule.unit.name);
+  return ownerContent(unit, { rank: 1, createdAt, key: `${namespace}/${name} ${kind}` }, names);
+}
+
+function ownerName({ kind, namespace, name }: RouteObject, unit: string): string {
   const audience = unit.split('/')[1];
-  return [emit('owner', `owner/${kind}/${namespace}/${name}/${audience}/${port}`, content, [parsed.source]), ...rules];
+  return `owner/${kind}/${namespace}/${name}/${audience}/${unit.slice(unit.lastIndexOf(':') + 1)}`;
+}
+
+function ruleName({ kind, namespace, name }: RouteObject, listener: ServedListener): string {
+  return `rule/${kind}/${namespace}/${name}/${listener.gateway}/${listener.name}`;
+}
+
+/** Call it after pathsOf(), which finds the problems of the rules. */
+function isWorking({ route, actions, excess }: Compiling, { closed, yielding }: HostShare): boolean {
+  if (closed || excess !== null) return false;
+  return matchesOf(route).matches.some(({ rule }, index) => actions.working.has(rule) && !yielding.includes(index));
 }
 
 /** Hostnames with equal shares have one rule. Usually that is all of them. */
@@ -114,9 +157,10 @@ function listenerRules(compiling: Compiling, { listener, hostnames }: AttachedLi
   const { origin } = parsed.source;
   if (matchesOf(route).matches.length === 0) return [];
   const shares = hostnames.flatMap((hostname) => {
-    const { share, diagnostics } = hostVerdict(read, { route, origin, listener, hostname });
+    if (isSolver(route, hostname)) return [];
+    const { share, diagnostics, isTaken } = hostVerdict(read, { route, origin, listener, hostname });
     compiling.diagnostics.push(...diagnostics);
-    return share === null ? [] : [{ hostname, share }];
+    return share === null ? [] : [{ hostname, share, isTaken }];
   });
   const groups = Map.groupBy(shares, ({ hostname, share }) => JSON.stringify([hostname === '', share]));
   return [...groups.values()].flatMap((group, index) => {
@@ -125,7 +169,8 @@ function listenerRules(compiling: Compiling, { listener, hostnames }: AttachedLi
     const hosts = group.flatMap(({ hostname }) => hostMatchOf(hostname) ?? []);
     const content: RuleContent = { hosts, ipFilter: null, paths: pathsOf(compiling, listener, share) };
     if (share.except.length > 0) content.exceptHosts = share.except.flatMap((other) => hostMatchOf(other) ?? []);
-    const name = `rule/${origin.kind}/${origin.namespace}/${origin.name}/${listener.gateway}/${listener.name}`;
+    if (group.some(({ isTaken }) => isTaken !== true) && isWorking(compiling, share)) compiling.serving.add(listener);
+    const name = ruleName(route, listener);
     return [emit('rule', index === 0 ? name : `${name}/hosts-${index}`, content, [parsed.source])];
   });
 }
@@ -150,6 +195,7 @@ function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAtta
   const { origin } = parsed.source;
   const order = seniority(origin, route.createdAt);
   const isShared = (unit: string, host: string): boolean =>
+    !isSolver(route, host) &&
     listeners.some(({ listener, hostnames }) => listener.unit === unit && hostnames.includes(host));
   return matchesOf(route).matches.flatMap((match) => {
     for (const key of claimKeys(route, match)) {
@@ -163,13 +209,17 @@ function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAtta
 }
 
 function factsOf(
-  { route, actions, excess }: Compiling,
+  { route, actions, excess, serving }: Compiling,
   attachment: RouteAttachment,
   mesh: MeshRoute | null,
 ): RouteFacts {
   const problems = [...actions.problems, ...(mesh?.problems ?? [])];
-  const gateways = attachment.parents.map(({ index, gateway, parent, reason, message }) => ({
+  const serves = (parent: string, sections: readonly string[]): boolean =>
+    [...serving].some((each) => each.parent === parent && sections.includes(each.name.replace(`${parent}/`, '')));
+  const gateways = attachment.parents.map(({ index, gateway, parent, controller, sections, reason, message }) => ({
     index,
+    ...(controller === undefined ? {} : { controller }),
+    ...(reason !== 'Accepted' || serves(parent, sections) ? {} : { idle: true as const }),
     ...(parent.startsWith('Gateway/') ? {} : { gateway }),
     ...(reason === 'Accepted' ? {} : { refused: { reason, message } }),
   }));

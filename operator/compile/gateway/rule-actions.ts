@@ -59,10 +59,12 @@ interface RuleUse {
   readonly place: RulePlace;
 }
 
-type Plan = Omit<PipelinePlan, 'steps'> & { readonly steps: readonly Step[] };
+type Plan = Omit<PipelinePlan, 'steps'> & { readonly steps: readonly Step[]; readonly isBroken?: true };
 
 export class RuleActions {
   readonly problems: RuleProblem[] = [];
+  /** Positions of the rules that do not fail all of their requests because of a problem. */
+  readonly working = new Set<number>();
   private readonly read: Reader;
   private readonly source: Source;
   private readonly rules: readonly Rule[];
@@ -125,6 +127,8 @@ export class RuleActions {
       if ('reason' in target) return this.invalid(use, target);
       targets.push(share === undefined ? target : { ...target, share });
     }
+    const isBroken = shares.length > 0 && shares.every(({ index: at }) => plans[at]?.isBroken === true);
+    if (!isBroken || rule.filters.some(isRedirect)) this.working.add(index);
     return targets;
   }
 
@@ -180,8 +184,7 @@ export class RuleActions {
   private backendPlan(use: RuleUse, ref: RouteBackendRef, path: string): Plan {
     const own = this.stepsOf(use, ref.filters, path);
     const found = this.backend(use, ref, path);
-    if (own === null) return this.failure();
-    if (found.type === 'invalid') return this.failure(own);
+    if (own === null || found.type === 'invalid') return { ...this.failure(own ?? []), isBroken: true };
     const stated = statedLimits(use.rule);
     if (found.type === 'pool') {
       const { pool, policies } = limitsOf(stated, found.pool['protocol'] === 'http2');

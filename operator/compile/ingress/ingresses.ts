@@ -114,7 +114,8 @@ function compileIngress(
     if (spec.nginx !== null && refusesRequests(spec.nginx))
       diagnostics.push(...bypassFindings(read, source.origin, host));
   }
-  if (served === 0 && winners.size > 0) diagnostics.push(allTaken(parsed, [...winners]));
+  const idle = served === 0 && winners.size > 0;
+  if (idle) diagnostics.push(allTaken(parsed, [...winners]));
   diagnostics.push(...portFindings(read, parsed, spec), ...tlsFindings(read, parsed, spec), ...backends.diagnostics);
   if (nginx !== null) {
     rules.push(...nginx.pipelines.units);
@@ -123,6 +124,7 @@ function compileIngress(
   return {
     units: [...rules, ...closedOwners(read, parsed), ...backends.units],
     diagnostics: withoutFailedKeys(spec.nginx, diagnostics),
+    idle,
   };
 }
 

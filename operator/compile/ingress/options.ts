@@ -2,6 +2,7 @@
 
 import { knativeClassFor } from '#operator/knative/options.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
+import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { ingressController } from '#operator/resources/ingress/class.ts';
 import type { InputKind } from '../graph.ts';
 
@@ -18,6 +19,8 @@ export interface IngressOptions {
   /** Both ports always listen, so that a new Ingress does not affect others. */
   readonly alwaysOpen: boolean;
   readonly controller: string;
+  /** A further controller whose GatewayClasses are served. */
+  readonly adoptedController: string | null;
   /** Value of the deprecated annotation. With `classByName`, also a class that needs no IngressClass object. */
   readonly className: string;
   readonly classByName: boolean;
@@ -43,6 +46,7 @@ export const ingressOfFiles: IngressOptions = {
   publicHttps: 8443,
   alwaysOpen: false,
   controller: ingressController,
+  adoptedController: easegressGatewayController,
   className: 'easegress',
   classByName: true,
   classless: true,

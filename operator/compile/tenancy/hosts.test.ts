@@ -66,7 +66,7 @@ function world(objects: readonly RawObject[], tenancy: Tenancy = 'strict') {
       const units = new Map([...compiler.units()].map(([name, { unit }]) => [name, unit]));
       const question = { method: 'GET', authority: `${host}:8080`, target, scheme: 'http', headers: [], ip: '1.1.1.1' };
       const { pipeline, status } = explain(units, 'listener/default/*:8080', { ...question, scheme: 'http' });
-      return /^pipeline\/(?:Ingress\/)?([^/]+)\//.exec(pipeline?.name ?? '')?.[1] ?? status;
+      return /^pipeline\/(?:Ingress\/|HTTPRoute\/)?([^/]+)\//.exec(pipeline?.name ?? '')?.[1] ?? status;
     },
     lost: (key: string) =>
       (compiler.diagnostics().get(key) ?? []).flatMap(({ code, path }) => (code === 'HostNotGranted' ? [path] : [])),
@@ -222,6 +222,26 @@ describe('with `tenancy: strict` a challenge of a certificate authority', () => 
     expect(world([server('a', 1, '*.test'), challenge('b', 'x.test')]).codes('Ingress/b/solver')).toEqual([
       'ChallengeNotAllowed',
     ]);
+  });
+
+  const listeners = [{ name: 'http', port: 8080, protocol: 'HTTP', allowedRoutes: { namespaces: { from: 'All' } } }];
+  const gateway = rawObject('Gateway', 'edge', { gatewayClassName: 'easegress', listeners }, at('ops', 1));
+  const route = (namespace: string, day: number, hostname: string, path: object): RawObject => {
+    const rules = [{ matches: [{ path }], backendRefs: [{ name: 's', port: 80 }] }];
+    const spec = { parentRefs: [{ name: 'edge', namespace: 'ops' }], hostnames: [hostname], rules };
+    return rawObject('HTTPRoute', `r${day}`, spec, at(namespace, day));
+  };
+
+  it.each([
+    ['an Ingress', ingress('a', 2, 'x.test')],
+    ['an HTTPServer', server('a', 2, 'x.test')],
+    ['the wildcard of an HTTPServer', server('a', 2, '*.test')],
+    ['a wildcard route', route('a', 2, '*.test', { value: '/' })],
+  ])('is answered by a route of the namespace that has the host through %s', (_, holder) => {
+    const exact = { type: 'Exact', value: target };
+    const { serves, codes } = world([gateway, holder, route('b', 1, 'x.test', exact), route('a', 9, 'x.test', exact)]);
+    expect([serves('x.test', target), serves('x.test')]).toEqual(['a', 'a']);
+    expect([codes('HTTPRoute/a/r9'), codes('HTTPRoute/b/r1')]).toEqual([[], ['ChallengeNotAllowed']]);
   });
 
   it('for a host that nobody has is for all', () => {

@@ -4,6 +4,9 @@ import { z } from 'zod';
 import type { ResourceKind } from '../kind.ts';
 import { gatewayApi, name, objectRefSchema } from './shared.ts';
 
+/** The `controllerName` of Easegress's own gateway controller. */
+export const easegressGatewayController = 'megaease.com/gateway-controller';
+
 const gatewayClassSchema = z.strictObject({
   controllerName: name,
   parametersRef: objectRefSchema.optional(),

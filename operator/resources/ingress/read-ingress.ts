@@ -27,7 +27,7 @@ import type { Reading } from '../read-pipeline.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const challengePrefix = '/.well-known/acme-challenge/';
+export const challengePrefix = '/.well-known/acme-challenge/';
 
 export function readIngress(
   spec: unknown,

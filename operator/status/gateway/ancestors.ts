@@ -6,7 +6,12 @@ import type { RouteFacts } from '#operator/compile/gateway-facts.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { gatewayGroup, listOf } from './values.ts';
 
-/** Both are `namespace/name`. */
+export interface Ancestor {
+  readonly ref: Mapping;
+  readonly controller: string | undefined;
+}
+
+/** Both are `namespace/name`. The Gateway's is followed by a space and its controller, if that is not the operator's own. */
 type Link = readonly [service: string, gateway: string];
 
 export class Ancestors {
@@ -20,12 +25,13 @@ export class Ancestors {
   private readonly policies = new Map<string, Set<string>>();
 
   /** References to the policy's Gateways, ordered by namespace and name. */
-  of(policy: string): readonly Mapping[] {
+  of(policy: string): readonly Ancestor[] {
     const services = this.targets.get(policy) ?? [];
     const gateways = new Set(services.flatMap((service) => [...(this.gateways.get(service)?.keys() ?? [])]));
     return [...gateways].toSorted().map((gateway) => {
-      const [namespace, name] = gateway.split('/');
-      return { group: gatewayGroup, kind: 'Gateway', namespace, name };
+      const [key = '', controller] = gateway.split(' ');
+      const [namespace, name] = key.split('/');
+      return { ref: { group: gatewayGroup, kind: 'Gateway', namespace, name }, controller };
     });
   }
 
@@ -72,7 +78,9 @@ function linksOf({ spec, namespace }: RawObject, facts: RouteFacts): readonly Li
     ({ index, refused }) => refused === undefined && parentRefs[index]?.['kind'] !== 'Service',
   );
   const gateways = new Set(
-    accepting.map(({ index, gateway }) => gateway ?? nameOf(parentRefs[index] ?? {}, namespace)),
+    accepting.map(({ index, gateway = nameOf(parentRefs[index] ?? {}, namespace), controller = '' }) =>
+      `${gateway} ${controller}`.trim(),
+    ),
   );
   const refs = listOf(spec['rules']).flatMap((rule) => {
     const backends = listOf(rule['backendRefs']);

@@ -21,6 +21,12 @@ export interface Stored {
   readonly now: number;
 }
 
+export interface Controllers {
+  readonly controllerName: string;
+  /** A further controller whose classes are served. */
+  readonly adoptedController?: string | null;
+}
+
 export interface GatewayAddress {
   readonly type: 'IPAddress' | 'Hostname';
   readonly value: string;
@@ -122,25 +128,34 @@ const lists = { parents: { ref: 'parentRef', most: 32 }, ancestors: { ref: 'ance
 export function entriesBody(
   list: keyof typeof lists,
   entries: readonly EntryStatus[],
-  { present, now, controllerName }: Stored & { readonly controllerName: string },
+  { present, now, ...controllers }: Stored & Controllers,
 ): Mapping | null {
   const { ref: field, most } = lists[list];
   const all = listOf(present[list]);
-  const foreign = all.filter((entry) => entry['controllerName'] !== controllerName);
-  const before = all.filter((entry) => entry['controllerName'] === controllerName);
-  const ours = entries.slice(0, Math.max(0, most - foreign.length)).map(({ ref, conditions }) => {
+  const foreign = all.filter((entry) => !isOurs(entry, controllers));
+  const before = all.filter((entry) => isOurs(entry, controllers));
+  const ours = entries.slice(0, Math.max(0, most - foreign.length)).map(({ ref, controller, conditions }) => {
     const stored = before.find((entry) => sameValue(entry[field], ref)) ?? {};
     // Other controllers, such as those of policies, may add conditions to our entry.
     const added = listOf(stored['conditions']).filter(({ type }) => !ourTypes.has(type));
     const merged = [...timed(conditions, stored, now), ...added].slice(0, mostConditions);
-    return { [field]: ref, controllerName, conditions: merged };
+    return { [field]: ref, controllerName: controller ?? controllers.controllerName, conditions: merged };
   });
   const same =
     before.length === ours.length &&
     ours.every((entry) =>
-      before.some((stored) => sameValue(stored[field], entry[field]) && hasConditions(stored, entry.conditions)),
+      before.some(
+        (stored) =>
+          stored['controllerName'] === entry.controllerName &&
+          sameValue(stored[field], entry[field]) &&
+          hasConditions(stored, entry.conditions),
+      ),
     );
   return same ? null : { [list]: [...foreign, ...ours] };
+}
+
+function isOurs({ controllerName: stated }: Mapping, { controllerName, adoptedController }: Controllers): boolean {
+  return stated === controllerName || stated === (adoptedController ?? controllerName);
 }
 
 const mostConditions = 8;
@@ -178,10 +193,10 @@ function timed(conditions: readonly Condition[], holder: Mapping, now: number): 
 }
 
 /** The part of a stored status that has our Programmed condition. */
-export function programmedHolder(status: Mapping, controllerName: string): Mapping {
+export function programmedHolder(status: Mapping, controllers: Controllers): Mapping {
   const isProgrammed = ({ type }: Mapping): boolean => type === conditionTypes.programmed;
   const entry = listOf(status['parents']).find(
-    (each) => each['controllerName'] === controllerName && listOf(each['conditions']).some(isProgrammed),
+    (each) => isOurs(each, controllers) && listOf(each['conditions']).some(isProgrammed),
   );
   return entry ?? status;
 }

@@ -9,6 +9,7 @@ import {
   isUsable,
   type ListenerFacts,
   type ListenerSetFacts,
+  type ParentFacts,
   type PolicyFacts,
   type RouteFacts,
 } from '#operator/compile/gateway-facts.ts';
@@ -20,6 +21,8 @@ import {
   programmed,
 } from '#operator/status/conditions.ts';
 import type { WantedUnits } from '#operator/status/unit-index.ts';
+import type { Ancestor } from './ancestors.ts';
+import { concerns, withFindings } from './findings.ts';
 
 export type GatewayApiStatus =
   | { readonly kind: 'class'; readonly ownAddresses: boolean }
@@ -45,6 +48,10 @@ export interface ListenerStatus extends Pick<ListenerFacts, 'name' | 'supportedK
 
 export interface EntryStatus {
   readonly ref: Mapping;
+  /** For a route: the position in `spec.parentRefs`. */
+  readonly parent?: number;
+  /** Absent: the operator's own. */
+  readonly controller?: string | undefined;
   readonly conditions: readonly Condition[];
 }
 
@@ -171,30 +178,39 @@ function running(units: WantedUnits, input: ConditionInput): Condition {
 export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[], input: ConditionInput): Description {
   const { generation } = input;
   const resolved = unless(facts.unresolved, 'ResolvedRefs', generation);
-  const isOfMesh = facts.parents.every(({ index }) => parentRefs[index]?.['kind'] === 'Service');
-  const served = [unless(undefined, 'Accepted', generation), resolved, routeProgrammed(input, isOfMesh)];
+  const isService = ({ index }: ParentFacts): boolean => parentRefs[index]?.['kind'] === 'Service';
+  const isOfMesh = facts.parents.every(isService);
   const partly = facts.dropped === undefined ? [] : [partiallyInvalid(facts.dropped, generation)];
-  const entries = facts.parents.flatMap(({ index, refused = facts.refused }): EntryStatus[] => {
-    const ref = parentRefs[index];
-    if (ref === undefined) return [];
-    const conditions =
-      refused === undefined ? [...served, ...partly] : [unless(refused, 'Accepted', generation), resolved];
-    return [{ ref, conditions }];
-  });
+  const entries = facts.parents.flatMap(
+    ({ index, controller, idle = false, refused = facts.refused }): EntryStatus[] => {
+      const ref = parentRefs[index];
+      if (ref === undefined) return [];
+      const diagnostics = input.diagnostics.filter(({ path }) => concerns(path, index));
+      const served =
+        refused === undefined ? [routeProgrammed({ ...input, diagnostics, idle }, isOfMesh), ...partly] : [];
+      const conditions = withFindings([unless(refused, 'Accepted', generation), resolved, ...served], diagnostics);
+      return [{ ref, parent: index, controller, conditions }];
+    },
+  );
   const refusal = facts.parents.find(({ refused }) => refused !== undefined)?.refused ?? facts.refused;
-  const attached = facts.refused === undefined && facts.parents.some(({ refused }) => refused === undefined);
-  const runs = attached
-    ? served.slice(2)
-    : [notServed(`No ${isOfMesh ? 'service' : 'Gateway'} accepts the route.`, generation)];
+  const accepting = facts.refused === undefined ? facts.parents.filter(({ refused }) => refused === undefined) : [];
+  const runs =
+    accepting.length > 0
+      ? routeProgrammed({ ...input, idle: accepting.every(({ idle }) => idle) }, isOfMesh)
+      : notServed(`No ${isOfMesh ? 'service' : 'Gateway'} accepts the route.`, generation);
   return {
-    conditions: [unless(refusal, 'Accepted', generation), resolved, ...runs],
+    conditions: [unless(refusal, 'Accepted', generation), resolved, runs],
     gatewayApi: { kind: 'parents', entries },
   };
 }
 
 function routeProgrammed(input: ConditionInput, isOfMesh: boolean): Condition {
-  const errors = input.diagnostics.filter(({ severity }) => severity === 'error');
-  const found = programmed(input, errors);
+  // What keeps the whole route from being served comes before the faults of its rules.
+  const errors = input.diagnostics
+    .filter(({ severity }) => severity === 'error')
+    .toSorted((a, b) => Number(a.path.startsWith('spec.rules')) - Number(b.path.startsWith('spec.rules')));
+  const idle = input.idle === true || input.units.size === 0;
+  const found = programmed({ ...input, idle }, errors);
   if (isOfMesh && (found.reason === conditionReasons.unused || found.reason === conditionReasons.noProxy)) {
     return {
       ...found,
@@ -203,7 +219,7 @@ function routeProgrammed(input: ConditionInput, isOfMesh: boolean): Condition {
     };
   }
   if (found.reason !== conditionReasons.unused) return found;
-  return input.units.size === 0
+  return idle
     ? { ...found, message: 'None of the listeners that the route is attached to serves it.' }
     : { ...found, reason: conditionReasons.noProxy, message: "No proxy of the route's Gateways is connected." };
 }
@@ -213,12 +229,14 @@ function partiallyInvalid({ reason, message }: Fault<string>, generation: number
   return condition('PartiallyInvalid', 'True', { reason, message: prefixed }, generation);
 }
 
-export function describePolicy(facts: PolicyFacts, ancestors: readonly Mapping[], generation: number): Description {
+export function describePolicy(facts: PolicyFacts, ancestors: readonly Ancestor[], input: ConditionInput): Description {
+  const { generation } = input;
   const conditions = [
     unless(facts.refused, 'Accepted', generation),
     unless(facts.unresolved, 'ResolvedRefs', generation),
   ];
-  return { conditions, gatewayApi: { kind: 'ancestors', entries: ancestors.map((ref) => ({ ref, conditions })) } };
+  const entries = ancestors.map((each) => ({ ...each, conditions: withFindings(conditions, input.diagnostics) }));
+  return { conditions, gatewayApi: { kind: 'ancestors', entries } };
 }
 
 /** An object that is not ours is neither accepted nor refused. */

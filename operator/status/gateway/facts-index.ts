@@ -71,7 +71,7 @@ export class FactsIndex {
       case 'route':
         return describeRoute(facts, listOf(this.objects.get(key)?.spec['parentRefs']), input);
       case 'policy':
-        return describePolicy(facts, this.ancestors.of(key), input.generation);
+        return describePolicy(facts, this.ancestors.of(key), input);
     }
   }
 

@@ -1,4 +1,4 @@
-// Writes Events about Ingresses (which have no conditions), objects that proxies reject, and unresponsive proxies
+// Writes Events about objects that get no conditions, objects that proxies reject, and unresponsive proxies
 // (proxy-events.ts). Each is created once. Events are best-effort: dropping one loses only a line of `kubectl
 // describe`, so their number is bounded (event-shares.ts).
 
@@ -6,6 +6,8 @@ import type { Observed } from '#operator/kubernetes/read-object.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import type { AckState } from '#operator/status/acks.ts';
 import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
+import { concerns } from '#operator/status/gateway/findings.ts';
+import { gatewayApiKinds, listOf } from '#operator/status/gateway/values.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import {
   eventBody,
@@ -38,6 +40,8 @@ const mostRemembered = 20_000;
  * release with `watchNamespaces`, also serves classes that do not exist.
  */
 const elsewhereMs = 30_000;
+/** Findings about an object that is often applied moments later, or served by a release that does not read classes. */
+const awaited: ReadonlySet<string> = new Set(['GatewayClassNotFound', 'ParentNotServed']);
 
 export class EventWriter implements Disposable {
   private readonly options: EventOptions;
@@ -103,7 +107,7 @@ export class EventWriter implements Disposable {
     else this.byObject.set(key, new Set(events.keys()));
     for (const [name, told] of events) {
       if (this.told.has(name) || this.pending.has(name)) continue;
-      if (told.reason === 'IngressClassNotFound') this.doubt(key, name, told);
+      if (told.reason === 'IngressClassNotFound' || awaited.has(told.reason)) this.doubt(key, name, told);
       else if (this.ration.admits(told, this.options.clock.now())) this.pending.add(name, told);
       else this.remember(name);
     }
@@ -114,7 +118,7 @@ export class EventWriter implements Disposable {
     const cancel = this.options.clock.timer(elsewhereMs, () => {
       this.doubted.delete(name);
       const status = this.options.source.observed(key)?.status ?? {};
-      if (!hasAddresses(status)) this.pending.add(name, told);
+      if (!hasAddresses(status) && listOf(status['addresses']).length === 0) this.pending.add(name, told);
     });
     this.doubted.set(name, cancel);
   }
@@ -166,9 +170,10 @@ export class EventWriter implements Disposable {
   }
 }
 
-/** All findings for an Ingress, also for Knative's. Our own kinds have conditions, so they get Events only for proxy rejections. */
-function eventsOf({ conditions, diagnostics }: ObjectStatus, about: Told['about']): Told[] {
-  const events = about.kind === 'Ingress' ? ingressEvents(diagnostics, about) : [];
+/** Findings that no condition shows, and rejections by proxies. */
+function eventsOf(status: ObjectStatus, about: Told['about']): Told[] {
+  const { conditions } = status;
+  const events = ingressEvents(withoutCondition(status, about.kind), about);
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {
     // The count of rejecting proxies changes as acks arrive, and must not create another Event.
@@ -176,6 +181,16 @@ function eventsOf({ conditions, diagnostics }: ObjectStatus, about: Told['about'
     events.push({ about, reason: programmed.reason, action: 'Program', note });
   }
   return events.slice(0, mostOfObject);
+}
+
+/** An Ingress has no conditions. Neither has a Gateway without a class, or a route for a parent that does not exist. */
+function withoutCondition({ diagnostics, gatewayApi }: ObjectStatus, kind: string): ObjectStatus['diagnostics'] {
+  if (kind === 'Ingress') return diagnostics;
+  // An Event needs a namespace.
+  if (!gatewayApiKinds.has(kind) || kind === 'GatewayClass') return [];
+  if (gatewayApi === undefined) return diagnostics;
+  if (gatewayApi.kind !== 'parents') return [];
+  return diagnostics.filter(({ path }) => !gatewayApi.entries.some(({ parent }) => concerns(path, parent)));
 }
 
 const noRejection: ReadonlySet<Condition['reason']> = new Set([

@@ -80,6 +80,51 @@ describe('the status of Gateway API objects', () => {
     expect(second.sent).toEqual([]);
   });
 
+  it('lists the findings that no condition quotes, each in the entry of its parent', async () => {
+    const rules = [
+      { backendRefs: ['gone', 'lost', 'shop'].map((name) => ({ name, port: 80 })), sessionPersistence: {} },
+    ];
+    const parentRefs = [{ name: 'edge' }, { name: 'edge', sectionName: 'none' }];
+    using world = await running([...all.slice(0, 2), service, route({ rules, parentRefs })]);
+    const [first, second] = parents(world).map((entry) => JSON.stringify(entry['conditions']));
+    for (const text of ['default/gone', 'default/lost', 'NotYetActive']) expect(first).toContain(text);
+    expect([first?.includes('named none'), second?.includes('named none')]).toEqual([false, true]);
+    expect(lines(parents(world)[0])).toEqual([served[0], 'ResolvedRefs=False BackendNotFound 1', served[2]]);
+  });
+
+  it('is Programmed only for the parents on which a route serves requests', async () => {
+    const other = { ...gateway({ listeners: [{ ...http, port: 8081 }] }), name: 'other' };
+    const server = rawObject('HTTPServer', 'web', { port: 8080, rules: [{ host: 'a.io', paths: [] }] });
+    const both = route({ hostnames: ['a.io'], parentRefs: [{ name: 'edge' }, { name: 'other' }] });
+    using world = await running([gatewayClass, gateway(), other, service, server, both]);
+    const programmed = (): unknown[] => parents(world).map((entry) => lines(entry)[2]);
+    expect(programmed()).toEqual(['Programmed=False Unused 1', served[2]]);
+    expect(JSON.stringify(parents(world)[0])).toContain('HTTPServer default/web also serves a.io');
+    await change(world, { ...service, spec: { ports: [{ port: 81 }] } });
+    expect(programmed()).toEqual(['Programmed=False Refused 1', 'Programmed=False Refused 1']);
+  });
+
+  it.each([
+    ['a Gateway whose class the chart could not create', gateway(), 'run `helm upgrade` again'],
+    ['a route whose Gateway is missing', route(), 'Gateway default/edge does not exist'],
+  ])('is replaced by an Event for %s', async (_, object, text) => {
+    using world = new WriterWorld([object], {}, { classByName: false });
+    await world.settle(term);
+    expect(world.events).toEqual([]);
+    await world.settle(30_000);
+    expect([world.sent.length, world.events.length]).toEqual([0, 1]);
+    expect(JSON.stringify(world.events)).toContain(text);
+  });
+
+  it("repeats the controller name of Easegress's own class", async () => {
+    const controllerName = 'megaease.com/gateway-controller';
+    using world = await running([...all, policy]);
+    await change(world, { ...gatewayClass, spec: { controllerName } });
+    expect(parents(world)).toMatchObject([{ controllerName }]);
+    expect(lines(parents(world)[0])).toEqual(served);
+    expect(world.statusOf(keys.policy)['ancestors']).toMatchObject([{ controllerName }]);
+  });
+
   it('is not written to objects of other controllers', async () => {
     const theirs = { ...gatewayClass, name: 'theirs', spec: { controllerName: 'example.org/other' } };
     using world = await running([theirs, gateway({ gatewayClassName: 'theirs' }), route(), service, policy]);
@@ -157,7 +202,7 @@ describe('the status of a route', () => {
     expect(lines(parents(world)[0])).toEqual([
       'Accepted=True Accepted 1',
       'ResolvedRefs=False BackendNotFound 1',
-      'Programmed=True Programmed 1',
+      'Programmed=False Refused 1',
       'PartiallyInvalid=True UnsupportedValue 1',
     ]);
     expect(listOf(parents(world)[0]?.['conditions'])[3]?.['message']).toMatch(/^Dropped Rule/);

@@ -9,6 +9,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { type Condition, conditionTypes } from '#operator/status/conditions.ts';
 import {
   classBody,
+  type Controllers,
   entriesBody,
   type GatewayAddress,
   gatewayBody,
@@ -17,6 +18,7 @@ import {
 } from '#operator/status/gateway/body.ts';
 import { type GatewayDetails, unless } from '#operator/status/gateway/describe.ts';
 import { supportedFeatures } from '#operator/status/gateway/features.ts';
+import { withFindings } from '#operator/status/gateway/findings.ts';
 import { listOf } from '#operator/status/gateway/values.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import type { PublishedAddress } from './addresses.ts';
@@ -31,8 +33,7 @@ export interface GatewayAddresses {
   onChange(listener: (gateway: string) => void): () => void;
 }
 
-export interface GatewayApiOptions {
-  readonly controllerName: string;
+export interface GatewayApiOptions extends Controllers {
   readonly ownAddresses?: GatewayAddresses | undefined;
   readonly bundle?: Pick<BundleWatch, 'verdict'>;
 }
@@ -64,9 +65,12 @@ export function gatewayApiWrite(
   { status: present, owned }: Pick<Observed, 'status'> & { readonly owned: boolean },
   kit: GatewayApiKit,
 ): GatewayApiWrite | null {
-  const { gatewayApi: details, conditions, object } = status;
+  const { gatewayApi: details, object } = status;
+  const listeners = details !== undefined && 'listeners' in details ? details.listeners : [];
+  const ofListeners = listeners.flatMap((listener) => listener.conditions);
+  const conditions = withFindings(status.conditions, status.diagnostics, ofListeners);
   const stored = { present, now: kit.now };
-  if (details?.kind === 'gateway') return gatewayWrite(status, details, { ...stored, owned }, kit);
+  if (details?.kind === 'gateway') return gatewayWrite({ ...status, conditions }, details, { ...stored, owned }, kit);
   if (details?.kind === 'listenerSet') {
     return writeOf(listenerSetBody(conditions, details.listeners, stored), doubtAbout(conditions));
   }
@@ -83,7 +87,7 @@ export function gatewayApiWrite(
   }
   const list = object.kind === 'BackendTLSPolicy' ? 'ancestors' : 'parents';
   const entries = details?.entries ?? [];
-  const body = entriesBody(list, entries, { ...stored, controllerName: kit.controllerName });
+  const body = entriesBody(list, entries, { ...kit, present });
   return writeOf(body, entries.length === 0 ? 'missing' : doubtAbout(conditions));
 }
 

@@ -6,6 +6,7 @@ import type { KnativeGateway } from '#operator/knative/options.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
+import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { ingressController } from '#operator/resources/ingress/class.ts';
 import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import type { Clock } from '#proxy/process/clock.ts';
@@ -24,6 +25,7 @@ export interface WritingSettings extends PublishSettings {
   readonly nginxPublish?: boolean;
   /** Also the `controllerName` of our GatewayClasses. */
   readonly ingressController?: string;
+  readonly easegressGatewayClasses?: boolean;
 }
 
 export interface WritingKit {
@@ -58,12 +60,15 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
   const random = (): number => Math.random();
   const addresses = addressSource(settings, { ...kit, random });
   const { className, podName } = settings;
-  const controllerName = settings.ingressController ?? ingressController;
+  const controllers = {
+    controllerName: settings.ingressController ?? ingressController,
+    adoptedController: settings.easegressGatewayClasses === true ? easegressGatewayController : null,
+  };
   const wallClock = (): number => client.serverClock.now();
   return {
     wallClock,
     addresses,
-    stored: (key) => storedConditions(key, source.observed(key)?.status ?? {}, { className, controllerName }),
+    stored: (key) => storedConditions(key, source.observed(key)?.status ?? {}, { className, ...controllers }),
     start: (statuses, store) =>
       new StatusWriter({
         ...kit,
@@ -72,7 +77,7 @@ export function openWriting(settings: WritingSettings, kit: WritingKit): StatusW
         addresses,
         leavesStatus: (object) => settings.nginxPublish !== true && hasNginxClass(object, kit.nginx),
         className,
-        gatewayApi: { controllerName, ownAddresses: kit.gatewayAddresses },
+        gatewayApi: { ...controllers, ownAddresses: kit.gatewayAddresses },
         instance: podName === '' ? 'easegress-operator' : podName,
         clock,
         wallClock,

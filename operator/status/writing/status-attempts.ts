@@ -246,15 +246,14 @@ export class StatusAttempts {
   /** Milliseconds until an address may be published; null = wait for a change. */
   private untilReached({ key, status: { conditions, diagnostics }, track }: Looked): number | null {
     const { statuses, clock } = this.options;
-    const idle =
-      !statuses.hasUnits(key) &&
-      diagnostics.every(({ severity, code }) => severity !== 'error' && code !== 'HostPending');
+    const taken = diagnostics.some(({ code }) => code === 'AllPathsTaken');
+    const isSound = diagnostics.every(({ severity, code }) => severity !== 'error' && code !== 'HostPending');
+    const idle = taken || (!statuses.hasUnits(key) && isSound);
     if (!idle && conditionOf(conditions, conditionTypes.programmed)?.status !== 'True') return null;
     const left = this.termPatience();
     if (left > 0) return left;
     const resolved = conditionOf(conditions, conditionTypes.resolvedRefs)?.status === 'True';
     // A backend without endpoints must not keep the others from being reached for ever.
-    const taken = diagnostics.some(({ code }) => code === 'AllPathsTaken');
     if (taken !== track.taken) track.backendsSince = null;
     track.taken = taken;
     track.backendsSince ??= clock.now();

@@ -14,7 +14,7 @@ import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { resourceKindsByName } from '#operator/resources/index.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
-import { programmedHolder } from '#operator/status/gateway/body.ts';
+import { type Controllers, programmedHolder } from '#operator/status/gateway/body.ts';
 import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
 import type { PublishedAddress } from './addresses.ts';
 
@@ -108,11 +108,11 @@ export function presentConditions(kind: string, className: string, status: Mappi
 export function storedConditions(
   key: string,
   status: Mapping,
-  { className, controllerName }: { readonly className: string; readonly controllerName: string },
+  { className, ...controllers }: { readonly className: string } & Controllers,
 ): readonly Condition[] {
   const kind = key.slice(0, key.indexOf('/'));
   return gatewayApiKinds.has(kind)
-    ? readConditions(programmedHolder(status, controllerName))
+    ? readConditions(programmedHolder(status, controllers))
     : presentConditions(kind, className, status);
 }
 

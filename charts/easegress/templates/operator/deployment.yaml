@@ -53,6 +53,9 @@ spec:
             {{- end }}
             {{- if (.Values.gatewayAPI).enabled }}
             - --gateway-api=true
+            {{- if .Values.gatewayAPI.easegressClasses }}
+            - --easegress-gateway-classes=true
+            {{- end }}
             {{- end }}
             {{- if (.Values.knative).enabled }}
             - --knative=true

@@ -1,5 +1,5 @@
 HTTPServer/default/web:
-  conditions: Accepted, ResolvedRefs False PipelineInvalid, Programmed
+  conditions: Accepted, ResolvedRefs False PipelineInvalid, Programmed False Refused
   findings:
     - 'error PipelineInvalid spec.rules[0].paths[0].backend: Pipeline default/api has errors; correct them'
 Pipeline/default/api:

@@ -13,7 +13,7 @@ HTTPServer/default/in-plain-sight:
       warning InlineKey spec.keys: everyone who may read this object can read `keys`; put the key and its certificate
       into a Secret, and refer to it in `certificateRefs`
 HTTPServer/default/older:
-  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed
+  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed False Refused
   findings:
     - >-
       error PortSettingConflict spec.maxConnections: port 443 has maxConnections 500 from the fleet, but here it is 7;

@@ -1,6 +1,6 @@
 HTTPServer/default/a: Accepted, ResolvedRefs, Programmed
 HTTPServer/default/b:
-  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed
+  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed False Refused
   findings:
     - >-
       error PortSettingConflict spec.caCertBase64: port 8443 has caCertBase64 47452348bcd2190e3be1ab61c4b98e46 from

@@ -3,7 +3,7 @@ HTTPServer/default/nowhere:
   findings:
     - 'error InvalidField spec.port: `port` is "web"; expected a whole number from 0 to 65535'
 HTTPServer/default/web:
-  conditions: Accepted False InvalidField, ResolvedRefs, Programmed
+  conditions: Accepted False InvalidField, ResolvedRefs, Programmed False Refused
   findings:
     - 'error InvalidField spec.maxConnections: `maxConnections` is 0; expected a whole number from 1 to 4294967295'
 Pipeline/default/api:

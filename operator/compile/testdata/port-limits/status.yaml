@@ -1,6 +1,6 @@
 HTTPServer/default/a: Accepted, ResolvedRefs, Programmed
 HTTPServer/default/c:
-  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed
+  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed False Refused
   findings:
     - >-
       error PortSettingConflict spec.trustedPeers: port 8080 has trustedPeers ["10.0.0.0/8","fd00::/8"] from
@@ -10,7 +10,7 @@ HTTPServer/default/c:
       {"connectionLifetime":3600000,"requestsInFlight":500} from HTTPServer default/a, but here it is
       {"requestsInFlight":5}; use the same value, or choose another port
 HTTPServer/default/d:
-  conditions: Accepted False UnknownProtectingField, ResolvedRefs, Programmed
+  conditions: Accepted False UnknownProtectingField, ResolvedRefs, Programmed False Refused
   findings:
     - >-
       error UnknownProtectingField spec.limits.requestInFlight: there is no field `requestInFlight` here, and a

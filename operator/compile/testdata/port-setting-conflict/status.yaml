@@ -1,6 +1,6 @@
 HTTPServer/default/a: Accepted, ResolvedRefs, Programmed
 HTTPServer/default/b:
-  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed
+  conditions: Accepted False PortSettingConflict, ResolvedRefs, Programmed False Refused
   findings:
     - >-
       error PortSettingConflict spec.address: port 8080 has address empty from HTTPServer default/a, but here it is

@@ -1,5 +1,5 @@
 HTTPServer/default/a-private:
-  conditions: Accepted False InvalidField, ResolvedRefs, Programmed
+  conditions: Accepted False InvalidField, ResolvedRefs, Programmed False Refused
   findings:
     - 'error InvalidField spec.caCertBase64: `caCertBase64` requires TLS; set `https: true`'
 HTTPServer/default/public: Accepted, ResolvedRefs, Programmed
