@@ -95,9 +95,9 @@ describe('WebSocketProxy', () => {
   it.each([
     ['/pages', 'http://chat.shop.test', 'hello'],
     ['/pages', 'https://other.test', 'hello'],
-    ['/pages', 'http://other.test', 'refused 400'],
-    ['/pages', 'https://evil.test', 'refused 400'],
-    ['/pages', 'null', 'refused 400'],
+    ['/pages', 'http://other.test', 'refused 403'],
+    ['/pages', 'https://evil.test', 'refused 403'],
+    ['/pages', 'null', 'refused 403'],
     ['/open', 'https://evil.test', 'hello'],
   ])('answers a page of %s from %s with %s', async (path, origin, expected) => {
     expect(await say(path, 'hello', { origin })).toBe(expected);

@@ -34,7 +34,7 @@ export const webSocketProxy = defineFilter({
     const noHandshake = rejection(scope, 400, 'the request is not a WebSocket handshake of HTTP/1.1');
     const foreign = rejection(
       scope,
-      400,
+      403,
       'pages of this Origin may not connect; `originPatterns` of the pool can allow them',
     );
     return {
