@@ -3,8 +3,8 @@
 //   method, path, query, headers, body hash ─▶ canonical request ─▶ string to sign, with time and scope ─▶ HMAC
 
 import { createHmac } from 'node:crypto';
+import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
-import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/primitives/request-path.ts';
 
@@ -27,7 +27,7 @@ export interface Signed {
 /** Replaces the hash if the body is not signed. */
 export const unsignedBody = 'UNSIGNED-PAYLOAD';
 
-export function signatureOf(request: PipelineRequest, signed: Signed, key: Buffer): string {
+export function signatureOf(request: RequestHead, signed: Signed, key: Buffer): string {
   const { algorithm, time, scope, headers, bodyHash, plainPath, plusForSpace = false } = signed;
   const fields = headers.map((name) => `${name}:${canonicalValue(request, name)}\n`).join('');
   const path = rawPathOf(request.target);
@@ -53,7 +53,7 @@ function hmac(key: Buffer, text: string): Buffer {
   return createHmac('sha256', key).update(text).digest();
 }
 
-function canonicalValue(request: PipelineRequest, name: string): string {
+function canonicalValue(request: RequestHead, name: string): string {
   if (name === 'host') return hostWithoutUsualPort(request);
   return valuesOf(request.headers, name);
 }
@@ -65,7 +65,7 @@ function valuesOf(headers: HeaderList, name: string): string {
     .join(',');
 }
 
-function hostWithoutUsualPort({ authority, scheme }: PipelineRequest): string {
+function hostWithoutUsualPort({ authority, scheme }: RequestHead): string {
   const usual = scheme === 'https' ? ':443' : ':80';
   return authority.endsWith(usual) ? authority.slice(0, -usual.length) : authority;
 }

@@ -1,5 +1,7 @@
-// Signs requests: sets the date and body hash headers and Authorization.
+// Signs requests: sets the date and body hash headers and Authorization. The signature is computed again for each
+// attempt, because only then are the host, the path and the headers known that the server will see.
 
+import type { RequestHead } from '#proxy/exchange/exchange.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { type Signed, signatureOf, signingKey, unsignedBody } from './signature.ts';
@@ -13,6 +15,11 @@ export interface SignerOptions {
   readonly excludeBody: boolean;
   readonly ignoredHeaders: readonly string[];
   readonly plainPath: boolean;
+}
+
+interface Covered extends Pick<Signed, 'time' | 'bodyHash'> {
+  /** Of headers other than Host, in lower case. */
+  readonly names: readonly string[];
 }
 
 export class Signer {
@@ -31,13 +38,30 @@ export class Signer {
 
   /** `body` is ignored unless `readsBody` is set. */
   sign(request: PipelineRequest, body: Buffer, now: Date): void {
-    const { accessKeyId, literal, plainPath } = this.options;
+    const { literal } = this.options;
     const { headers } = request;
     const time = now.toISOString().replace(/[:-]|\.\d+/g, '');
     const bodyHash = this.readsBody ? sha256Hex(body) : unsignedBody;
     headers.set(literal.date, time);
     headers.set(literal.contentSha256, bodyHash);
-    const names = new Set(headers.names.map((name) => name.toLowerCase()).filter((name) => !this.ignored.has(name)));
+    const names = [...new Set(headers.names.map((name) => name.toLowerCase()))].filter(
+      (name) => !this.ignored.has(name) && !name.startsWith('x-forwarded-'),
+    );
+    const authorization = this.authorization(request, { time, bodyHash, names });
+    headers.set('Authorization', authorization);
+    request.finalize = (sent, { host, ownHost, pathPrefix }) => {
+      // A later filter has replaced the signature, or a redirect to another host has removed it.
+      if (sent.headers.get('authorization') !== authorization) return sent;
+      const seen = { ...sent, authority: (host ?? sent.authority) || ownHost, target: pathPrefix + sent.target };
+      const final = sent.headers.clone();
+      const left = names.filter((name) => final.has(name));
+      final.set('Authorization', this.authorization(seen, { time, bodyHash, names: left }));
+      return { ...sent, headers: final };
+    };
+  }
+
+  private authorization(request: RequestHead, { time, bodyHash, names }: Covered): string {
+    const { accessKeyId, literal, plainPath } = this.options;
     const signed: Signed = {
       algorithm: literal.algorithmValue,
       time,
@@ -47,10 +71,7 @@ export class Signer {
       plainPath,
     };
     const signature = signatureOf(request, signed, this.key);
-    headers.set(
-      'Authorization',
-      `${signed.algorithm} Credential=${accessKeyId}/${signed.scope}, SignedHeaders=${signed.headers.join(';')}, Signature=${signature}`,
-    );
+    return `${signed.algorithm} Credential=${accessKeyId}/${signed.scope}, SignedHeaders=${signed.headers.join(';')}, Signature=${signature}`;
   }
 
   private scopeOf(day: string): string {
@@ -69,7 +90,9 @@ const neverSigned = [
   'content-length',
   'expect',
   'host',
+  'http2-settings',
   'keep-alive',
+  'proxy-authenticate',
   'proxy-authorization',
   'proxy-connection',
   'te',
@@ -77,10 +100,18 @@ const neverSigned = [
   'transfer-encoding',
   'upgrade',
   'user-agent',
+  // Each proxy on the way may change these, like `X-Forwarded-*`.
+  'forwarded',
+  'grpc-timeout',
+  'max-forwards',
   'via',
+  'x-amzn-trace-id',
+  'x-real-ip',
+  'x-request-id',
   // Each attempt at a server has a span of its own.
   'b3',
   'traceparent',
+  'tracestate',
   'x-b3-flags',
   'x-b3-parentspanid',
   'x-b3-sampled',

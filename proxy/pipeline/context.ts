@@ -416,7 +416,7 @@ function allOf<T>(first: T | null, named: ReadonlyMap<string, T> | null): Readon
 
 /** Only the original request can be upgraded. */
 function copyOfRequest(request: PipelineRequest): PipelineRequest {
-  const { method, target, authority, scheme, headers, version, deadline, verifiedToken } = request;
+  const { method, target, authority, scheme, headers, version, deadline, verifiedToken, finalize } = request;
   const body = shareBody(request, 'PayloadTooLarge');
   return {
     method,
@@ -429,6 +429,7 @@ function copyOfRequest(request: PipelineRequest): PipelineRequest {
     tunnel: null,
     deadline,
     verifiedToken,
+    finalize,
   };
 }
 

@@ -13,8 +13,8 @@ import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import type { HasStates } from '#proxy/contract/live-state.ts';
 import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
-import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
 import type { Regexp } from '#proxy/primitives/regexp.ts';
+import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Arrival } from './arrival.ts';
 import type { Background } from './background.ts';
 import type { DataThread } from './data-thread.ts';
@@ -31,6 +31,7 @@ export interface PipelineRequest extends RequestHead {
   deadline?: number | undefined;
   /** The JSON Web Token of this request, once a filter has verified it. */
   verifiedToken?: string | undefined;
+  finalize?: UpstreamRequest['finalize'];
 }
 
 export interface PipelineResponse extends ResponseHead {

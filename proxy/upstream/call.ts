@@ -405,7 +405,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     }
     this.callbacks.sent?.();
     const send = ++this.sends;
-    const exchange = connection.send(request, this.body?.copy() ?? null, this.target, this);
+    const final = request.finalize?.(request, this.target) ?? request;
+    const exchange = connection.send(final, this.body?.copy() ?? null, this.target, this);
     // It may have failed, and another have begun, before send() returned.
     if (send === this.sends && !this.over) this.exchange = exchange;
   }

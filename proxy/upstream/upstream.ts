@@ -7,6 +7,7 @@ import type { Body, RequestHead, ResponseHead } from '#proxy/exchange/exchange.t
 import type { ProxyError } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
+import type { Destination } from '#proxy/http/client-exchange.ts';
 
 export interface UpstreamRequest extends RequestHead {
   body: Body | null;
@@ -14,6 +15,8 @@ export interface UpstreamRequest extends RequestHead {
   tunnel: Body | null;
   /** A gRPC call's deadline on the now() clock; the origin receives the remaining time. Absent = none. */
   deadline?: number | undefined;
+  /** Gives the request to send in its place, once the server is chosen. It must not change its argument. */
+  finalize?: ((request: UpstreamRequest, to: Destination) => UpstreamRequest) | undefined;
 }
 
 /** The client's address, and the gateway address that it connected to. */
