@@ -126,6 +126,7 @@ function compileServer(
     ...accessLogOf({ accessLog: spec.accessLog }),
   };
   if (spec.pathMatching === 'AsSent') content.matchesAsSent = true;
+  if (spec.grpcNoMatchStatus === 'NOT_FOUND') content.grpcNotFound = true;
   if (spec.tracing !== undefined) {
     const tracing = compileTracing(read, spec.tracing, source.origin);
     content.tracing = tracing.content;

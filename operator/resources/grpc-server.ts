@@ -33,6 +33,7 @@ export function httpServerOf(grpcServer: Mapping): GrpcServerReading {
   const document = {
     ...Object.fromEntries(Object.entries(rest).filter(([field]) => !idle.includes(field))),
     kind: 'HTTPServer',
+    grpcNoMatchStatus: 'NOT_FOUND',
     ...(maxConnectionIdle === undefined ? {} : { keepAliveTimeout: maxConnectionIdle }),
     ...(rules === undefined ? {} : { rules: Array.isArray(rules) ? rules.map(ruleOf) : rules }),
   };

@@ -95,7 +95,11 @@ const pathSchema = z
       64,
       'Request headers to set before the pipeline runs.',
     ).default({}),
-    accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional(),
+    grpcNoMatchStatus: z
+    .enum(['UNIMPLEMENTED', 'NOT_FOUND'])
+    .meta({ description: 'Status of gRPC calls that match no rule. Default: `UNIMPLEMENTED`.' })
+    .optional(),
+  accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional(),
     accessLog: accessLogSchema
       .meta({ description: 'Which requests are logged, and with which fields. Defaults: those of the server.' })
       .optional(),

@@ -120,6 +120,8 @@ const ownerContent = z.strictObject({
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
   /** Routes and filters compare the path merely decoded, and never normalise it. */
   matchesAsSent: z.literal(true).optional().meta({ since: 16 }),
+  /** gRPC calls that match no rule get NOT_FOUND instead of UNIMPLEMENTED. */
+  grpcNotFound: z.literal(true).optional().meta({ since: 16 }),
   /** The owner has no hosts to itself. Its paths compete with those of others (router/merged-routes.ts). */
   merged: z.literal(true).optional().meta({ since: 14, protects: true }),
   /** For a merged owner: unmatched requests for its hosts do not go on to an owner of all hosts, who may be another tenant. */

@@ -16,13 +16,25 @@ export function isGrpc(headers: HeaderList): boolean {
 }
 
 const unknown = 2;
-/** https://github.com/grpc/grpc/blob/master/doc/http-grpc-status-mapping.md */
+export const grpcNotFound = 5;
+/**
+ * https://github.com/grpc/grpc/blob/master/doc/http-grpc-status-mapping.md, which is for clients that can only guess. The
+ * gateway knows that its 400 is the caller's fault, so that is INVALID_ARGUMENT instead of INTERNAL.
+ */
 const byStatus: Readonly<Record<number, number>> = {
-  400: 13,
+  400: 3,
   401: 16,
   403: 7,
   404: 12,
+  405: 12,
+  408: 4,
+  413: 8,
+  414: 8,
+  415: 3,
+  421: 14,
   429: 14,
+  431: 8,
+  501: 12,
   502: 14,
   503: 14,
   504: 14,
@@ -32,10 +44,8 @@ const byCause: Partial<Record<ProxyErrorCode, number>> = {
   DeadlineExceeded: 4,
   UpstreamTimeout: 4,
   UpstreamCancelled: 1,
-  PayloadTooLarge: 8,
   UpstreamTooLarge: 8,
-  HeadersTooLarge: 8,
-  MethodNotImplemented: 12,
+  ConditionFailed: 12,
   Internal: 13,
   FilterFailed: 13,
 };
@@ -51,6 +61,7 @@ function grpcStatusOf(code: ProxyErrorCode, status: number): number {
 export function grpcAnswer(code: ProxyErrorCode, status: number, headers: HeaderList | null): ResponseHead {
   const list = headers === null ? new HeaderList() : headers.clone();
   list.delete('content-length');
+  list.delete('content-encoding');
   list.set('content-type', contentType);
   list.set('grpc-status', String(grpcStatusOf(code, status)));
   list.set('grpc-message', messageOf(code, status));

@@ -8,7 +8,7 @@
 import { requestOver } from '#proxy/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/exchange/error.ts';
 import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/exchange/exchange.ts';
-import { grpcAnswer, isGrpc, readTimeout } from '#proxy/exchange/grpc.ts';
+import { grpcAnswer, grpcNotFound, isGrpc, readTimeout } from '#proxy/exchange/grpc.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
 import { anyPath, Context, type FlowEnd } from '#proxy/pipeline/context.ts';
@@ -32,6 +32,7 @@ const noLimit = -1;
 
 type Stage = 'before' | 'through' | 'main' | 'after';
 
+const unmatched: ReadonlySet<ProxyErrorCode> = new Set(['NoRoute', 'ConditionFailed', 'MethodNotAllowed']);
 const noPipelines: readonly PipelineInstance[] = [];
 
 interface Fallthrough {
@@ -45,6 +46,8 @@ export class RequestRun {
   requestId = '';
   /** A CORS preflight on a route that does not match OPTIONS. */
   isPreflightOnly = false;
+  /** A gRPC call that matches no rule gets NOT_FOUND instead of UNIMPLEMENTED. */
+  grpcNotFound = false;
   private readonly listener: ListenerRuntime;
   private readonly exchange: Exchange;
   private readonly method: string;
@@ -314,6 +317,9 @@ export class RequestRun {
     if (own !== null && this.isCall) {
       this.translated = true;
       head = grpcAnswer(own, response.status, response.headers);
+      if (this.grpcNotFound && unmatched.has(own)) head.headers.set('grpc-status', String(grpcNotFound));
+      body?.cancel(null);
+      body = null;
     }
     if (own !== null) body ??= this.describe(head, own);
     this.responseHeaders = head.headers;
@@ -358,10 +364,12 @@ export class RequestRun {
   }
 
   /** The error behind the gateway's own response; null for responses of upstream servers and filters. */
-  private ownFailure({ status, body }: PipelineResponse): ProxyErrorCode | null {
+  private ownFailure({ status, headers, body }: PipelineResponse): ProxyErrorCode | null {
     if (this.refusal !== null) return this.refusal;
     const failure = this.ctx?.failure ?? null;
-    return failure !== null && body === null && failure.status === status ? failure.code : null;
+    if (failure?.status !== status) return null;
+    // An error page is of no use to a gRPC client.
+    return body === null || (this.isCall && !isGrpc(headers)) ? failure.code : null;
   }
 
   private done(outcome: Outcome): void {

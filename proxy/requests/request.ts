@@ -80,6 +80,7 @@ function serve(
   const match = preflight ?? ordinary;
   const refusal = preflight === null ? code : null;
   const winner = match.owner;
+  if (refusal !== null) run.grpcNotFound = listener.hosts.statesNotFound(winner);
   if (winner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
   if (!solved && isVerifiedForOthers(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
     return run.refuse(

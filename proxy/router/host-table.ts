@@ -23,6 +23,8 @@ interface Entry<T> {
 export class HostTable<T = unknown> {
   /** Number of owners with TLS settings of their own. */
   withTls = 0;
+  /** Number of owners with `grpcNotFound`. */
+  private withNotFound = 0;
   private readonly entries = new Map<string, Entry<T>>();
   private readonly owners = new HostIndex<OwnerRouter<T>>(byPrecedence);
   /** Owners that only answer challenges. */
@@ -34,6 +36,7 @@ export class HostTable<T = unknown> {
   set(owner: OwnerRouter<T>): void {
     this.remove(owner.name);
     if (owner.content.tls !== undefined) this.withTls++;
+    if (owner.content.grpcNotFound === true) this.withNotFound++;
     if (owner.content.merged === true) this.merged.add(owner);
     if (owner.content.serverNames !== undefined) this.serverNames.add(owner, owner.content.serverNames);
     owner.takeChanges();
@@ -52,6 +55,7 @@ export class HostTable<T = unknown> {
       index.remove(host, entry.owner);
     }
     if (entry.owner.content.tls !== undefined) this.withTls--;
+    if (entry.owner.content.grpcNotFound === true) this.withNotFound--;
     this.merged.remove(name);
     this.serverNames.remove(name);
     this.entries.delete(name);
@@ -150,6 +154,12 @@ export class HostTable<T = unknown> {
   /** The namespaces whose Gateways may supply the certificate for a host that has routes. Null if all may. */
   certificateNamespaces(servername: string): ReadonlyMap<string, unknown> | null {
     return this.hasRoute(servername) ? this.merged.certificateNamespaces(hostOf(servername) ?? '') : null;
+  }
+
+  /** Whether unmatched gRPC calls get NOT_FOUND. For a host without an owner, all owners must say so. */
+  statesNotFound(owner: OwnerRouter<T> | null): boolean {
+    if (owner !== null) return owner.content.grpcNotFound === true;
+    return this.withNotFound > 0 && this.withNotFound === this.entries.size;
   }
 
   /** The owner that answers this challenge, regardless of who owns the host. A host may have several. Overwrites `out`. */

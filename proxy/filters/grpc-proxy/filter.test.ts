@@ -89,7 +89,8 @@ describe('GRPCProxy behind a GRPCServer of Easegress', () => {
   });
 
   it('refuses calls that no method takes', async () => {
-    expect((await client.unary('', undefined, '/other.Service/Method')).code).toBe(status.UNIMPLEMENTED);
+    expect((await client.unary('', undefined, '/other.Service/Method')).code).toBe(status.NOT_FOUND);
+    expect((await client.unary('', metadata({ 'x-tenant': 'eve' }))).code).toBe(status.NOT_FOUND);
   });
 
   it('passes on the failure of a server', async () => {
@@ -114,7 +115,7 @@ describe('GRPCProxy behind a GRPCServer of Easegress', () => {
     const { code, trailer } = await client.unary('hello', metadata({ 'x-server': places.canary }));
     expect([code, trailer.get('server')]).toEqual([status.OK, ['canary']]);
     expect((await client.unary('', metadata({ 'x-server': places.main }))).code).toBe(status.PERMISSION_DENIED);
-    expect((await client.unary('', metadata({ 'x-server': 'canary' }))).code).toBe(status.INTERNAL);
+    expect((await client.unary('', metadata({ 'x-server': 'canary' }))).code).toBe(status.INVALID_ARGUMENT);
   });
 
   it('are UNAVAILABLE at once when the circuit breaker is open', async () => {
