@@ -47,7 +47,10 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   const constants = Object.entries(place.variables).map(([name, value]): Action => ({
     set: { name, value: literal(value) },
   }));
-  flow.steps('host', [{ do: constants }, ...wwwSteps(route, place), ...route.clientSteps]);
+  const onHost: Step[] = [{ do: constants }, ...wwwSteps(route, place), ...route.clientSteps];
+  // Traces show the name. Without other phases, these steps share the filter of the rules.
+  const isPlain = snippets === null && [...onHost, ...route.serverSteps].every((step) => step.do.length === 0);
+  flow.steps(isPlain && route.entrance.length === 0 ? 'rules' : 'host', [...responseSteps(route, place), ...onHost]);
   for (const filter of route.entrance) flow.filter(filter);
   flow.steps('server', route.serverSteps);
   if (snippets !== null) addServerPhase(flow, snippets);
@@ -56,7 +59,7 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   for (const filter of route.limits) flow.filter(sharedBy(place.ingress, filter));
   const removals = addAccess(flow, route, place, 'headers');
   flow.steps('headers', [{ do: [...removals, ...route.requestHeaders] }]);
-  if (snippets !== null) addContentPhase(flow, snippets, place.pools);
+  addContentPhase(flow, route, place.pools);
   for (const filter of route.beforeProxy) flow.filter(filter);
   addBackends(flow, route, place);
   return { ...flow.fields(), resilience: route.resilience };
@@ -70,7 +73,7 @@ function unmatched(flow: Flow, route: Readonly<Route>, place: Place): Fields {
   const hasLocations = snippets !== null && snippets.locations.length > 0;
   if (hasLocations || place.isRoot === true) addRules(flow, route, place);
   if (hasLocations && place.isRoot === true) flow.steps('no-root', notFound);
-  if (hasLocations) addContentPhase(flow, snippets, place.pools);
+  if (hasLocations) addContentPhase(flow, route, place.pools);
   flow.steps('no-path', notFound);
   return { ...flow.fields(), resilience: hasLocations ? route.resilience : [] };
 }
@@ -126,6 +129,12 @@ function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {
   return { name, kind: 'Proxy', ...fields, pools: [{ ...rest, servers: external }] };
 }
 
+/** They come before any step that responds. */
+function responseSteps(route: Readonly<Route>, { matched, isRoot }: Place): Step[] {
+  const hasRules = matched || isRoot === true || (route.snippets?.locations.length ?? 0) > 0;
+  return [{ do: hasRules ? route.responseHeaders : [] }, ...route.hostResponseSteps];
+}
+
 function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Step[] {
   if (www === undefined) return [];
   const location = `$scheme://${www.to}$request_uri`;
@@ -139,7 +148,7 @@ const nulRefusal: Step = {
 };
 
 function pathSteps(route: Readonly<Route>, { pattern, folder }: Place): Step[] {
-  const all: Step[] = [{ do: route.responseHeaders }];
+  const all: Step[] = [];
   if (route.refusesNul) all.push(nulRefusal);
   if (folder !== undefined) {
     const respond = { status: 301, location: '$uri/$is_args$args' };

@@ -40,8 +40,12 @@ export interface Route {
   entrance: FilterFields[];
   /** These also see requests for the host that no path matches. */
   serverSteps: Step[];
-  /** They apply to all responses from here on. */
+  /** These apply to every response for the host, also to refusals and redirects. */
+  hostResponseSteps: Step[];
+  /** They apply to all responses for the path. */
   responseHeaders: Action[];
+  /** They only apply to what a backend has sent, before the gateway adds headers. */
+  backendHeaders: Action[];
   /** Paths with a NUL byte get 400. Unlike a refusal in `steps`, this does not make the route a restricted one. */
   refusesNul: boolean;
   steps: Step[];
@@ -91,7 +95,9 @@ export function emptyRoute(): Route {
     clientSteps: [],
     entrance: [],
     serverSteps: [],
+    hostResponseSteps: [],
     responseHeaders: [],
+    backendHeaders: [],
     refusesNul: false,
     steps: [],
     redirect: null,

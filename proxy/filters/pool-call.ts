@@ -133,7 +133,9 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
 
   respond(head: ResponseHead, body: Body | null): void {
     const { ctx } = this;
-    ctx.response = new UpstreamResponse(head, body, baseOf(ctx.response));
+    const response = new UpstreamResponse(head, body, baseOf(ctx.response));
+    response.upstream = this.pool.upstream;
+    ctx.response = response;
     this.turn.complete(this.resultOf(head));
   }
 

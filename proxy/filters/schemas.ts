@@ -51,7 +51,7 @@ export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/sc
 export { splitAuthUrl } from './forward-auth/schema.ts';
 export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';
-export type { Action, Condition, Step } from './rewriter/schema.ts';
+export { type Action, type Condition, fromServer, type Step } from './rewriter/schema.ts';
 export { mtlsSchema } from './mtls-schema.ts';
 export { headerName } from './header-schema.ts';
 export { mockRuleSchema } from './mock/schema.ts';

@@ -50,7 +50,7 @@ export class Signer {
     const authorization = this.authorization(request, { time, bodyHash, names });
     headers.set('Authorization', authorization);
     request.finalize = (sent, { host, ownHost, pathPrefix }) => {
-      // A later filter has replaced the signature, or a redirect to another host has removed it.
+      // A later filter has replaced or removed the signature.
       if (sent.headers.get('authorization') !== authorization) return sent;
       const seen = { ...sent, authority: (host ?? sent.authority) || ownHost, target: pathPrefix + sent.target };
       const final = sent.headers.clone();

@@ -13,6 +13,7 @@ export class UpstreamResponse implements PipelineResponse {
   headers: HeaderList;
   body: Body | null;
   hasIdleTimeout: boolean;
+  upstream: PipelineResponse['upstream'];
   /** Headers of a response that some other filter had made, or null. */
   readonly base: HeaderList | null;
 

@@ -36,6 +36,8 @@ export interface PipelineRequest extends RequestHead {
 
 export interface PipelineResponse extends ResponseHead {
   body: Body | null;
+  /** Where it came from, also by way of the cache. Absent if the gateway or a filter has made it. */
+  upstream?: Upstream | undefined;
 }
 
 /** One call of an upstream, for log and metrics. */

@@ -46,6 +46,7 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['connection_upgrade http_connection', ({ request }) => (request.tunnel === null ? '' : 'upgrade')],
   ['request_id req_id', ({ ctx }) => ctx.requestId],
   ['status upstream_status', ({ response, ctx }) => String((response ?? ctx.response)?.status ?? '')],
+  ['easegress_own_response', ({ response, ctx }) => ((response ?? ctx.response)?.upstream === undefined ? '1' : '')],
   ['upstream_cache_status', cacheStatus],
   ['msec', () => (Date.now() / 1000).toFixed(3)],
   ['time_iso8601', () => `${new Date().toISOString().slice(0, 19)}+00:00`],

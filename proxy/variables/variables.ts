@@ -17,7 +17,7 @@ export class Variables {
   readonly target: string;
   readonly authority: string;
   /** The response whose status and headers are meant, if it is not that of the context. */
-  response: Pick<PipelineResponse, 'status' | 'headers'> | null = null;
+  response: Pick<PipelineResponse, 'status' | 'headers' | 'upstream'> | null = null;
   /** The groups of the last regular expression that matched. */
   groups: readonly (string | undefined)[] = noGroups;
   /** The groups are parts of the decoded path. */

@@ -289,14 +289,15 @@ function ruleFault(rule: Rule, path: string): FilterFault | null {
 }
 
 /**
- * Filters keep their order, with two exceptions. Response headers are prepared first, so that every response gets them. A
- * redirect takes the place of the backend, so that no filter after it is skipped.
+ * Filters keep their order, with two exceptions. Response headers and CORS come first, so that every response gets them.
+ * A redirect takes the place of the backend, so that no filter after it is skipped.
  */
 function ordered(steps: readonly Step[]): Step[] {
   const nameOf = (step: Step): string => (typeof step === 'string' ? '' : step.name);
   const early = steps.filter((step) => nameOf(step) === 'response-headers');
+  const cors = steps.filter((step) => nameOf(step) === 'cors');
   const redirect = steps.filter((step) => nameOf(step).startsWith('redirect'));
-  const rest = steps.filter((step) => !early.includes(step) && !redirect.includes(step));
+  const rest = steps.filter((step) => ![...early, ...cors, ...redirect].includes(step));
   // Changes of the response run in reverse order.
-  return [...early.toReversed(), ...(redirect.length === 0 ? rest : [...rest.slice(0, -1), ...redirect])];
+  return [...early.toReversed(), ...cors, ...(redirect.length === 0 ? rest : [...rest.slice(0, -1), ...redirect])];
 }

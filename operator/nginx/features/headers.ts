@@ -75,13 +75,13 @@ function readDefaults(keys: Keys, route: Route): void {
   if (keys.flag('proxy-add-original-uri-header') === true)
     route.requestHeaders.push(requestHeader('X-Original-URI', '$request_uri'));
   const hidden = parseList(keys.text('hide-headers') ?? '').filter(isHeaderName);
-  if (keys.flag('allow-backend-server-header') !== true) hidden.push('Server');
-  route.responseHeaders.push(...hidden.map((name) => responseHeader(name, '')));
+  route.backendHeaders.push(...hidden.map((name) => responseHeader(name, '')));
+  if (keys.flag('allow-backend-server-header') !== true) route.responseHeaders.push(responseHeader('Server', ''));
   if (keys.flag('hsts') === false) return;
   const policy = [`max-age=${keys.count('hsts-max-age') ?? 31_536_000}`];
   if (keys.flag('hsts-include-subdomains') !== false) policy.push('includeSubDomains');
   if (keys.flag('hsts-preload') === true) policy.push('preload');
-  route.steps.unshift({
+  route.hostResponseSteps.push({
     when: [{ value: '$ssl_protocol' }],
     do: [responseHeader('Strict-Transport-Security', policy.join('; '))],
   });
@@ -98,7 +98,7 @@ function readRedirect(keys: Keys, route: Route): void {
 
 function addReplacement(keys: Keys, key: string, route: Route, action: Action): void {
   const problem = regexpProblem(action.replaceInResponseHeader?.matches ?? '');
-  if (problem === '') route.responseHeaders.push(action);
+  if (problem === '') route.backendHeaders.push(action);
   else keys.judge(key, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
 }
 

@@ -141,9 +141,11 @@ function adjustRoute(server: Block, main: Block, route: Route): void {
     route.proxy['mtls'] = Object.assign({}, route.proxy['mtls'] ?? { insecureSkipVerify: true }, { serverName });
   } else if (named !== undefined) main.reader.skipped(named, 'write a name without variables');
   const passed = new Set(main.nearest('proxy_pass_header').map(({ args }) => args[0]?.toLowerCase()));
-  route.responseHeaders = route.responseHeaders.filter(
-    ({ responseHeader: header }) => header?.value !== '' || !passed.has(header.name.toLowerCase()),
-  );
+  for (const list of ['responseHeaders', 'backendHeaders'] as const) {
+    route[list] = route[list].filter(
+      ({ responseHeader: header }) => header?.value !== '' || !passed.has(header.name.toLowerCase()),
+    );
+  }
 }
 
 /** The route gets the highest limit of its blocks, and steps enforce the lower ones. */

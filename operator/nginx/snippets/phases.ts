@@ -1,9 +1,9 @@
 // Adds the snippets of a route to its flow. pipeline.ts calls these functions between the parts that annotations make.
 // A flow has no loops, so the search that nginx repeats after a rewrite is written out a few times.
 
-import type { Step } from '#proxy/filters/schemas.ts';
+import { fromServer, type Step } from '#proxy/filters/schemas.ts';
 import type { Flow } from '../flow.ts';
-import type { Fields } from '../route.ts';
+import type { Fields, Route } from '../route.ts';
 import { assign, guarded, holds, type Location, mainId, refusal, reroutes, type Snippets, state } from './model.ts';
 import { foreignId, pathCandidates, type PathLocation, scriptSteps, searchSteps } from './search.ts';
 
@@ -90,13 +90,18 @@ function withoutAgain(step: Step): Step {
 /** Requests for the backend of the path go on with the filter that is added next. `pools`: by the name of the backend. */
 export function addContentPhase(
   flow: Flow,
-  snippets: Snippets,
+  { snippets, backendHeaders }: Readonly<Route>,
   pools: Readonly<Partial<Record<string, Fields>>>,
 ): void {
-  const { request, upstreamResponse, backends } = snippets;
+  const { request = [], upstreamResponse = [], backends = [] } = snippets ?? {};
   flow.steps('snippet-request', request);
-  if (upstreamResponse.length > 0) flow.separate();
-  flow.steps('snippet-upstream', upstreamResponse);
+  const edits = [{ do: backendHeaders }, ...upstreamResponse].filter((step) => step.do.length > 0);
+  // The last filter with changes of the response makes them first.
+  if (edits.length > 0) flow.separate();
+  flow.steps(
+    'backend-headers',
+    edits.map((step) => ({ ...step, when: [...(step.when ?? []), fromServer], onResponse: true })),
+  );
   for (const { name, beforeProxy, proxy, pool } of backends) {
     const when = [holds('backend', name)];
     if (pools[name] === undefined) {

@@ -48,6 +48,7 @@ export class ClientCall extends Invocation implements AbortListener {
   protected respond(head: ResponseHead, body: Body | null, failure: Failure | null): void {
     const { ctx } = this;
     ctx.response = new UpstreamResponse(head, body, baseOf(ctx.response));
+    ctx.response.upstream = this.revision.upstream ?? undefined;
     if (failure !== null) ctx.addTag(failure.error.message);
     this.turn.complete(head.status < 500 ? '' : failure?.reason === 'timeout' ? 'timeout' : 'failureCode');
   }

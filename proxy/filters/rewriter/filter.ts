@@ -1,12 +1,12 @@
 // Rewriter: runs steps from first to last. There are no loops, so the work for a request is bounded by the spec.
 
-import { defineFilter, type FilterInstance, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { defineFilter, type FilterInstance, type FilterScope, type PipelineResponse, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { beginEffort } from '#proxy/primitives/regexp.ts';
 import { variablesOf } from '#proxy/variables/variables.ts';
 import { compileAction, compileResponseEdit, type Effect } from './actions.ts';
 import { compileCondition, type Test } from './conditions.ts';
 import { Run } from './run.ts';
-import { rewriterSchema, type Step } from './schema.ts';
+import { fromServer, rewriterSchema, type Step } from './schema.ts';
 
 export const rewriter = defineFilter({
   schema: rewriterSchema,
@@ -71,9 +71,23 @@ function compileStep(step: Step): CompiledStep {
 
 function postponed(tests: readonly Test[], step: Step): CompiledStep {
   const edits = step.do.flatMap((action) => compileResponseEdit(action) ?? []);
+  const isForServer = step.when?.some(({ value, not }) => value === fromServer.value && not === true) === true;
   const effect: Effect = (run) =>
     run.editResponse((response, variables) => {
-      if (allHold(tests, run)) for (const edit of edits) edit(response, variables);
+      if (!allHold(tests, run)) return;
+      const own = isForServer ? takeStickyCookie(response) : undefined;
+      for (const edit of edits) edit(response, variables);
+      if (own !== undefined) response.headers.append('Set-Cookie', own);
     });
   return { tests: [], effects: [effect] };
+}
+
+/** Removes and returns the cookie that the pool has added to the server's response. */
+function takeStickyCookie({ headers, upstream }: PipelineResponse): string | undefined {
+  const cookies = headers.getAll('set-cookie');
+  const own = cookies.findLast((line) => upstream?.ownsCookie?.(line.split(';', 1)[0] ?? '') === true);
+  if (own === undefined) return undefined;
+  headers.delete('set-cookie');
+  for (const line of cookies) if (line !== own) headers.append('Set-Cookie', line);
+  return own;
 }

@@ -137,6 +137,9 @@ export type Condition = z.infer<typeof condition>;
 export type Action = z.infer<typeof action>;
 export type Step = z.infer<typeof step>;
 
+/** Limits a step with `onResponse` to what a server has sent. Proxies that lack the variable apply it to all responses. */
+export const fromServer: Condition = { value: '$easegress_own_response', not: true };
+
 export const rewriterSchema = defineFilterSchema({
   kind: 'Rewriter',
   description: 'Rewrites, redirects or refuses requests and sets headers, by conditions on variables such as `$uri`.',
