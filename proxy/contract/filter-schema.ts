@@ -68,6 +68,11 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
    * a filter may do any of these and change the path.
    */
   readonly role?: 'guard' | 'adaptor' | 'responder' | 'forwarder';
+  /**
+   * It adds headers to responses, never waits, and has no effect beyond the request. So it also runs for responses that the
+   * gateway makes before the flow starts: if nothing before it might refuse the request (`reached`), or `always`.
+   */
+  readonly decorates?: 'reached' | 'always';
   /** For a filter with a role: whether it may change the method or the path of a request. */
   readonly changesPath?: (spec: z.infer<S>) => boolean;
   /** Whether its result is never empty, so that the flow only continues by `jumpIf`. */

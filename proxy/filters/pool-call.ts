@@ -45,7 +45,7 @@ export interface CompiledPool {
 
 /** One main pool and any number of candidates. */
 export class Pools<P extends Pick<CompiledPool, 'takes'>> {
-  private readonly main: P;
+  readonly main: P;
   private readonly candidates: readonly P[];
 
   constructor(pools: readonly P[]) {
@@ -104,7 +104,7 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
     const { cache, upstream } = this.pool;
     // The outcome, and with it the end of this node, may come before send() returns.
     this.call =
-      cache === undefined ? upstream.send(request, this) : sendCached(cache, { ctx: this.ctx, request }, this);
+      cache === undefined ? upstream.send(request, this, this.ctx.waited) : sendCached(cache, { ctx: this.ctx, request }, this);
     return this.turn;
   }
 

@@ -84,13 +84,14 @@ export function buildNodes(flow: readonly NodeContent[], kit: FlowKit): FlowNode
     namespace: namespaceOf(node),
     filter: node.parallel === undefined ? (kit.held.get(node.filter)?.instance ?? null) : buildParallel(node, kit),
     jumps: jumpsOf(flow, index, node.jumpIf),
+    schema: kit.schemas.get(node.filter),
   }));
   const roles = flow.map(({ filter, parallel }) => (parallel ? 'branches' : kit.schemas.get(filter)?.role));
   const readers = readersByNode(nodes, roles);
-  return nodes.map(({ name, namespace, filter, jumps }, index) => {
-    if (!(filter instanceof ParallelNode)) return { name, namespace, filter, jumps, readers: readers[index] };
+  return nodes.map(({ name, namespace, filter, jumps, schema }, index) => {
+    if (!(filter instanceof ParallelNode)) return { name, namespace, filter, jumps, schema, readers: readers[index] };
     filter.readers = readers[index] ?? [];
-    return { name, namespace, filter, jumps, readers: undefined };
+    return { name, namespace, filter, jumps, schema, readers: undefined };
   });
 }
 

@@ -75,6 +75,8 @@ export class Context implements RequestContext {
   maxBodySize = -1;
   /** Set by the request path. */
   arrival: Arrival | null = null;
+  /** Set by the request path. */
+  waited = 0;
   cacheOffer: RequestContext['cacheOffer'] = null;
   /** Nodes that follow the running flow: those after a branch, or in the pipeline that runs after that of the route. */
   laterReaders: readonly Reader[] = noReaders;

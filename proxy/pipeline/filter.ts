@@ -117,6 +117,8 @@ export interface RequestContext {
   readonly maxBodySize: number;
   /** performance.now() when the head of the request was complete. */
   readonly startedAt: number;
+  /** Milliseconds of the `requestTimeout` that earlier pipelines have used. */
+  readonly waited: number;
   /** The trace that the client's request belongs to, as its headers say now; null without one. */
   readonly traceContext: TraceContext | null;
   /** Null unless the gateway traces the request. */
@@ -249,6 +251,8 @@ export interface FilterInstance extends HasStates {
   readonly caches?: boolean;
   /** It `answers` CORS preflights or `edits` the answer. No other filter runs if the route does not match OPTIONS. */
   readonly preflights?: 'answers' | 'edits';
+  /** Milliseconds that it allows for the whole request, including `ctx.waited`; 0 = no limit. */
+  readonly requestTimeout?: number;
 }
 
 export interface FilterDefinition<S extends z.ZodObject = z.ZodObject> {

@@ -5,11 +5,12 @@
 // Instances are reference-counted. The creator holds one reference and so does each running request. The last release()
 // disposes the filters that no newer instance reuses.
 
+import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { PathError } from '#proxy/primitives/path-readings.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
-import type { Context, FlowEnd, RunningFlow } from './context.ts';
+import { type Context, defaultNamespace, type FlowEnd, type RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
@@ -29,6 +30,7 @@ export interface FlowNode {
   readonly jumps: ReadonlyMap<string, number> | null;
   /** Later nodes that may read the response to its request. Absent if the request is left alone at this node. */
   readonly readers?: readonly Reader[] | undefined;
+  readonly schema?: Pick<FilterSchema, 'role' | 'decorates'> | undefined;
 }
 
 export interface PipelineParts {
@@ -78,6 +80,31 @@ export class PipelineInstance implements RunningFlow {
     ctx.nodeStartedAt = this.now();
     if (ctx.trace?.mayBeKept === true) trace.startedAt = ctx.nodeStartedAt;
     this.walk(ctx, 0);
+  }
+
+  /**
+   * Runs only the filters that `decorates`, so that they register their changes of the response. Headers behind a filter
+   * that is left out may be meant for admitted requests only. Returns whether every request like this one passes the flow.
+   */
+  decorate(ctx: Context, isAdmitted: boolean): boolean {
+    let isReached = isAdmitted;
+    for (let index = 0; index < this.nodes.length;) {
+      const node = this.nodes[index];
+      if (node === undefined || node.filter === null) return false;
+      const { decorates, role } = node.schema ?? {};
+      const runs = decorates === 'always' || (decorates === 'reached' && isReached);
+      const result = runs && node.namespace === defaultNamespace ? node.filter.handle(ctx) : '';
+      ctx.answer = null;
+      const target = typeof result === 'string' ? node.jumps?.get(result) : undefined;
+      if (role !== 'adaptor' && (!runs || (result !== '' && target === undefined))) isReached = false;
+      index = target ?? index + 1;
+    }
+    return isReached;
+  }
+
+  /** Milliseconds that its pool allows for the whole request, including pipelines before this one; 0 = no limit. */
+  get requestTimeout(): number {
+    return this.filters.at(-1)?.instance.requestTimeout ?? 0;
   }
 
   retain(): void {

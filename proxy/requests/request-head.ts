@@ -20,9 +20,17 @@ export interface Named {
 export function prepareRequest<T>(
   exchange: Exchange,
   match: RouteMatch<T>,
-  { realIp, requestId }: Named,
+  named: Named,
   trusted: CidrSet,
 ): PipelineRequest | null {
+  // Forwarding headers come first, so that variables of the route see the corrected values and headers that the route sets
+  // are not overwritten.
+  const request = forwardedRequest(exchange, named, trusted);
+  return applyRoute(match, request, named.realIp, exchange) ? request : null;
+}
+
+/** The request with forwarding headers, but without the changes of a route. */
+export function forwardedRequest(exchange: Exchange, { requestId }: Named, trusted: CidrSet): PipelineRequest {
   const { head, body, peer, tunnel } = exchange;
   const { authority: host, headers, scheme: received } = head;
   const scheme = schemeOf(exchange, trusted);
@@ -36,10 +44,8 @@ export function prepareRequest<T>(
     body,
     tunnel,
   };
-  // Forwarding headers come first, so that variables of the route see the corrected values and headers that the route sets
-  // are not overwritten.
   writeForwarded(headers, { peer: peer.address, scheme: received, host, requestId }, trusted);
-  return applyRoute(match, request, realIp, exchange) ? request : null;
+  return request;
 }
 
 /** The client's protocol, from a trusted peer or from the connection. Must be called before the headers are changed. */

@@ -1,7 +1,7 @@
 // A request while it is served: runs the pipelines, sends the response and reports to the observer. It keeps the pipelines
 // that it has started with until the exchange is done, even if they are replaced meanwhile.
 //
-//   refuse, respondEmpty ────────────────────────────────────┐
+//   refuse, respondEmpty, respondEarly ──────────────────────┐
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
@@ -21,8 +21,11 @@ import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { GrpcDeadline } from './grpc-deadline.ts';
 import { GrpcStatus } from './grpc-status.ts';
+import { decorate, emptyResponse, internalError, type Refusal } from './own-response.ts';
+import { forwardedRequest } from './request-head.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
 import type { TracedRequest } from '#proxy/tracing/traced-request.ts';
+import { longestTimerMs } from '#proxy/upstream/deadlines.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
@@ -90,6 +93,7 @@ export class RequestRun {
   /** Why the gateway aborted the request: the body limit or the client's deadline. */
   private ended: ProxyError | null = null;
   private deadline: GrpcDeadline | null = null;
+  private earlierTimer: NodeJS.Timeout | undefined = undefined;
   private grpcStatus: GrpcStatus | null = null;
   /** The response is the gateway's own, converted to a gRPC status. */
   private translated = false;
@@ -170,17 +174,38 @@ export class RequestRun {
   }
 
   respondEmpty(status: number, headers: HeaderList): void {
-    this.send({ status, reason: '', headers, body: null });
+    this.send(emptyResponse(status, headers));
+  }
+
+  /** As refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
+  respondEarly(
+    outcome: PipelineResponse | Refusal,
+    pipelines: readonly (PipelineInstance | null | undefined)[],
+    prepared: PipelineRequest | null = null,
+  ): void {
+    const response = 'code' in outcome ? this.refused(outcome) : outcome;
+    const built = pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined);
+    if (built.length > 0) {
+      const request = prepared ?? forwardedRequest(this.exchange, this, this.listener.port.trustedPeers);
+      decorate(response, this.contextOf({ ...request, headers: request.headers.clone(), body: null }), built);
+    }
+    this.send(response);
+  }
+
+  private refused({ code, message = '' }: Refusal): PipelineResponse {
+    this.refusal = code;
+    this.refusalDetail = message;
+    return emptyResponse(proxyErrors[code].status);
   }
 
   /** Handles a bug: the client gets 500 unless the response has started, and the record contains the error. */
   break(error: ProxyError): void {
     misuse.failures++;
-    this.refusal = error.code;
-    this.refusalDetail = error.message;
+    const response = this.refused(error);
     if (this.answered) return;
-    this.ctx?.close(error)?.body?.cancel(error);
-    this.respondEmpty(error.status, new HeaderList());
+    const { ctx } = this;
+    ctx?.close(error)?.body?.cancel(error);
+    this.send(ctx === null ? response : this.runHooks(ctx, response));
   }
 
   start(request: PipelineRequest, maxBodySize: number): void {
@@ -188,10 +213,8 @@ export class RequestRun {
     if (grpc) this.keepTime(request);
     const limit = maxBodySize !== 0 ? maxBodySize : grpc ? noLimit : defaultMaxBody;
     if (declaredOver(request.body, limit)) {
-      this.refusal = 'PayloadTooLarge';
-      this.refusalDetail = requestOver(limit);
-      this.respondEmpty(413, new HeaderList());
-      return;
+      const pipelines = [this.before, ...this.through, this.main];
+      return this.respondEarly({ code: 'PayloadTooLarge', message: requestOver(limit) }, pipelines, request);
     }
     if (needsCounting(request.body, limit)) {
       request.body = new LimitedBody(request.body, {
@@ -199,18 +222,32 @@ export class RequestRun {
         exceeded: (error) => this.endEarly(error),
       });
     }
-    this.ctx = new Context(request, this.exchange, this.realIp);
-    this.ctx.requestId = this.requestId;
-    this.ctx.sentTarget = this.target;
-    this.ctx.sentAuthority = this.authority;
-    this.ctx.matchesAsSent = this.matchesAsSent;
-    this.ctx.routePath = this.routePath;
-    this.ctx.isPreflightOnly = this.isPreflightOnly;
+    this.ctx = this.contextOf(request);
     this.ctx.maxBodySize = limit;
     this.ctx.arrival = this.arrival;
     this.ctx.trace = this.trace ?? null;
+    if (this.through !== noPipelines) this.limitEarlierPipelines();
     if (this.before === null) this.runRoute();
     else this.runStage('before', this.before);
+  }
+
+  private contextOf(request: PipelineRequest): Context {
+    const ctx = new Context(request, this.exchange, this.realIp);
+    ctx.requestId = this.requestId;
+    ctx.sentTarget = this.target;
+    ctx.sentAuthority = this.authority;
+    ctx.matchesAsSent = this.matchesAsSent;
+    ctx.routePath = this.routePath;
+    ctx.isPreflightOnly = this.isPreflightOnly;
+    return ctx;
+  }
+
+  /** The timeout of a route also covers its logins and rate limits. The pool of the main pipeline keeps the rest of it. */
+  private limitEarlierPipelines(): void {
+    const ms = this.main?.requestTimeout ?? 0;
+    if (ms === 0) return;
+    const expire = (): void => this.endEarly(new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
+    this.earlierTimer = setTimeout(expire, Math.min(ms, longestTimerMs));
   }
 
   private readonly stageDone = (end: FlowEnd): void => {
@@ -250,17 +287,22 @@ export class RequestRun {
     this.stage = stage;
     if (this.ctx === null || pipeline === null) return this.finish();
     if (this.after !== null) this.ctx.laterReaders = stage === 'after' ? [] : this.after.nodes;
+    if (stage === 'main' && this.earlierTimer !== undefined) {
+      clearTimeout(this.earlierTimer);
+      this.ctx.waited = this.listener.now() - this.exchange.startedAt;
+    }
     pipeline.run(this.ctx, this.stageDone);
   }
 
   /** All flows have ended. Callbacks of filters may throw, which fails the request. */
   private finish(): void {
     const { ctx } = this;
+    clearTimeout(this.earlierTimer);
     if (ctx === null || this.answered) return;
     if (this.ended !== null || ctx.aborted !== null) {
       ctx.close(ctx.aborted)?.body?.cancel(ctx.aborted);
       // If the client has gone, there is no response, and the exchange ends by itself.
-      if (this.ended !== null) this.refuse(this.ended.code);
+      if (this.ended !== null) this.send(this.runHooks(ctx, this.refused(this.ended)));
       return;
     }
     let response = ctx.answer;
@@ -447,14 +489,6 @@ export class RequestRun {
       record.tags = [...record.tags, 'bodyLimit'];
     }
   }
-}
-
-function emptyResponse(status: number): PipelineResponse {
-  return { status, reason: '', headers: new HeaderList(), body: null };
-}
-
-export function internalError(error: unknown): ProxyError {
-  return new ProxyError('Internal', error instanceof Error ? error.message : String(error), { cause: error });
 }
 
 function setError(record: RequestRecord, code: ProxyErrorCode, detail: string): void {

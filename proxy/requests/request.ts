@@ -21,7 +21,8 @@ import { RouteMatch } from '#proxy/router/route-match.ts';
 import { realIp } from '#proxy/router/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/request-id.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
-import { RequestRun, internalError } from './request-run.ts';
+import { emptyResponse, internalError } from './own-response.ts';
+import { RequestRun } from './request-run.ts';
 import { prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
 
@@ -93,29 +94,34 @@ function serve(
   // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
   const challenge = isAcmeChallenge(match.text);
   if (challenge && winner.content.semantics !== 'longest') return run.refuse('RouteUnavailable');
-  if (refusal !== null) return run.refuse(refusal, undefined, refusal === 'BadRequest' ? aboveRoot : '');
+  if (refusal === 'IpDenied') return run.refuse(refusal);
+  const { after, fallthrough } = winner.content;
+  const before = pipelineOf(listener, winner.content.before);
+  if (refusal !== null) {
+    return run.respondEarly({ code: refusal, message: refusal === 'BadRequest' ? aboveRoot : '' }, [before]);
+  }
 
   const redirect = match.path?.redirect ?? null;
   // A client that used https up to a trusted load balancer must not be redirected in a loop.
   if (redirect !== null && !isPlainChallenge(target) && schemeOf(exchange, port.trustedPeers) !== 'https') {
-    return run.respondEmpty(redirect.status, HeaderList.of(['Location', httpsUrl(head, redirect.port)]));
+    const headers = HeaderList.of(['Location', httpsUrl(head, redirect.port)]);
+    return run.respondEarly(emptyResponse(redirect.status, headers), pipelinesOf(before, match));
   }
   const main = match.slot?.current ?? null;
-  if (main === null) return run.refuse('RouteUnavailable');
-  const { before, after, fallthrough } = winner.content;
+  if (main === null) return run.respondEarly({ code: 'RouteUnavailable' }, [before]);
   const through = match.path?.through ?? null;
   if (through !== null && !run.passThrough(through)) return run.refuse('RouteUnavailable');
-  if (!run.usePipelines(main, pipelineOf(listener, before), pipelineOf(listener, after), fallthrough)) {
-    return run.refuse('RouteUnavailable');
+  if (!run.usePipelines(main, before, pipelineOf(listener, after), fallthrough)) {
+    return run.respondEarly({ code: 'RouteUnavailable' }, pipelinesOf(before, match));
   }
   if (method === 'OPTIONS') {
     // RFC 9110 7.6.2: at 0 the gateway responds itself, otherwise the number is decremented.
     const left = maxForwards(head.headers);
-    if (left === 0) return run.respondEmpty(204, allowedMethods());
+    if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), pipelinesOf(before, match));
     if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
   }
   const request = prepareRequest(exchange, match, run, port.trustedPeers);
-  if (request === null) return run.refuse('BadRequest', undefined, leavesPrefix);
+  if (request === null) return run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
   run.start(request, match.clientMaxBodySize);
 }
 
@@ -172,6 +178,12 @@ function misdirected({ certificateOf, hosts, port }: ListenerRuntime, { head, pe
  */
 function isVerifiedForOthers(tls: PeerTls | undefined, policy: string | undefined): boolean {
   return tls !== undefined && tls.clientPolicy !== policy && (tls.servername !== '' || tls.certificate !== null);
+}
+
+/** Those of a route, up to the first that is not built: it may be the one that protects the others. */
+function pipelinesOf(before: PipelineInstance | null | undefined, { path, slot }: RouteMatch<PipelineInstance>) {
+  const all = [before, ...[...(path?.through ?? []), slot].map((each) => each?.current ?? undefined)];
+  return all.includes(undefined) ? all.slice(0, all.indexOf(undefined)) : all;
 }
 
 /** Null if the owner has none; undefined if it is not built. */

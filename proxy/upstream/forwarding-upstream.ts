@@ -6,6 +6,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { connect } from './connect.ts';
+import { longestTimerMs } from './deadlines.ts';
 import { TcpTunnel } from './tcp-tunnel.ts';
 import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 import type { UpstreamKit, UpstreamQueues } from './kit.ts';
@@ -50,11 +51,20 @@ export class ForwardingUpstream implements Forwarder {
     const known = isIP(host) === 0 ? this.known(host) : [host];
     if (known !== null) go(known);
     else {
-      this.resolve(host).then(go, (error: unknown) => {
+      const fail = (error: ProxyError): void => {
         if (call.cancelled) return;
-        const reason = error instanceof Error ? error.message : String(error);
-        callbacks.error(new ProxyError('ConnectFailed', `${host} cannot be resolved: ${reason}`, { cause: error }));
-      });
+        call.cancelled = true;
+        callbacks.error(error);
+      };
+      const { timeout } = this.settings;
+      const late = (): void => fail(new ProxyError('UpstreamTimeout', `${host} was not resolved within ${timeout} ms`));
+      const stopTimer = timeout > 0 ? this.kit.timer(Math.min(timeout, longestTimerMs), late) : undefined;
+      this.resolve(host)
+        .finally(stopTimer)
+        .then(go, (error: unknown) => {
+          const reason = error instanceof Error ? error.message : String(error);
+          fail(new ProxyError('ConnectFailed', `${host} cannot be resolved: ${reason}`, { cause: error }));
+        });
     }
     return call;
   }

@@ -10,7 +10,7 @@ import { breakerState } from './breaker-state.ts';
 import { mayBeClientsFault } from './call.ts';
 import { CallbackRelay } from './callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
-import type { Deadline, DeadlineQueue } from './deadlines.ts';
+import { type Deadline, type DeadlineQueue, longestTimerMs } from './deadlines.ts';
 import { Redirects } from './redirects.ts';
 import { isFailure, RetriedCall, type RetryOwner } from './retry.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
@@ -76,9 +76,13 @@ export class Policies {
     }
   }
 
-  send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
+  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
     const { breaker, limits } = this;
     if (breaker === null && limits === null) return this.sendInside(request, callbacks);
+    if (limits !== null && waited >= limits.ms) {
+      callbacks.error(this.exceeded());
+      return noCall;
+    }
     const now = this.shared.now();
     const permit = breaker?.acquire(now) ?? 0;
     if (permit === notPermitted) this.count('breaker_rejected');
@@ -86,7 +90,13 @@ export class Policies {
       callbacks.error(new ProxyError('CircuitOpen', `the circuit breaker of ${this.title} is open`));
       return noCall;
     }
-    return new GuardedCall(this, permit, callbacks).begin(request, now);
+    return new GuardedCall(this, permit, callbacks).begin(request, now, waited);
+  }
+
+  /** Counts a request whose time limit is over, and returns its error. */
+  exceeded(): ProxyError {
+    this.count('time_limit_exceeded');
+    return new ProxyError('UpstreamTimeout', `no response within the limit of ${this.limits?.ms ?? 0} ms`);
   }
 
   sendInside(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
@@ -109,6 +119,8 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   private readonly permit: number;
   private startedAt = 0;
   private over = false;
+  /** Only for a request that has waited before, because all entries of the queue have the full time. */
+  private rest: { readonly due: number; readonly isShort: boolean; cancel(): void } | null = null;
 
   constructor(policies: Policies, permit: number, callbacks: UpstreamCallbacks) {
     super(callbacks);
@@ -117,12 +129,17 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   override get dueAt(): number {
-    return this.due;
+    return this.rest?.due ?? this.due;
   }
 
-  begin(request: UpstreamRequest, now: number): this {
+  begin(request: UpstreamRequest, now: number, waited: number): this {
+    const { limits, owner } = this.policies;
     this.startedAt = now;
-    this.policies.limits?.add(this);
+    if (limits !== null && waited > 0) {
+      const ms = limits.ms - waited;
+      const cancel = owner.clock.timer(Math.min(Math.ceil(ms), longestTimerMs), () => this.expire());
+      this.rest = { due: limits.now() + ms, isShort: ms < waited, cancel };
+    } else limits?.add(this);
     this.call = this.policies.sendInside(request, this);
     return this;
   }
@@ -145,13 +162,9 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
 
   /** The time limit is over. */
   expire(): void {
-    const error = new ProxyError(
-      'UpstreamTimeout',
-      `no response within the limit of ${this.policies.limits?.ms ?? 0} ms`,
-    );
-    this.policies.count('time_limit_exceeded');
-    this.endWith(error);
-    this.call?.cancel(error);
+    const error = this.policies.exceeded();
+    // A server that had less than half of the time has not failed.
+    this.cancel(this.rest?.isShort === true ? new ProxyError('DeadlineExceeded', error.message) : error);
     this.callbacks.error(error);
   }
 
@@ -171,6 +184,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     this.over = true;
     const { breaker, limits, shared } = this.policies;
     limits?.remove(this);
+    this.rest?.cancel();
     if (breaker === null || this.permit === notPermitted) return;
     const now = shared.now();
     if (failed === null) breaker.release(this.permit);

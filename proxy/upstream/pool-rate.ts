@@ -1,5 +1,5 @@
 // The RateLimiter policy of a pool. It comes before the other policies: a request counts once however often it is retried, and
-// neither its wait nor its refusal counts for the time limit or the circuit breaker.
+// neither its wait nor its refusal counts for the circuit breaker. The wait does count for the time limit.
 
 import type { LiveState } from '#proxy/contract/live-state.ts';
 import type { UpstreamRate } from '#proxy/contract/upstream-rate.ts';
@@ -15,7 +15,9 @@ export interface PoolRateKit extends LimitKit {
 
 /** What is behind the limit. */
 export interface Forwarding {
-  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall;
+  /** 0 = none. */
+  readonly timeLimit: number;
+  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited: number): UpstreamCall;
 }
 
 export class PoolRate {
@@ -29,11 +31,16 @@ export class PoolRate {
     this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, kit);
   }
 
-  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding): UpstreamCall {
+  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding, waited = 0): UpstreamCall {
     const now = this.kit.now();
     const wait = this.limit.take('', now);
-    if (wait === 0) return next.forward(request, callbacks);
-    if (wait !== refused) return this.delay(wait, () => next.forward(request, callbacks));
+    if (wait === 0) return next.forward(request, callbacks, waited);
+    if (wait !== refused) {
+      // If the time limit ends first, the upstream fails the request then, without sending it.
+      const ms = Math.min(wait, (next.timeLimit || Infinity) - waited);
+      const limit = next.timeLimit;
+      return this.delay(ms, () => next.forward(request, callbacks, ms < wait ? limit : waited + wait));
+    }
     this.kit.count('refused');
     this.error ??= new RateLimitError(this.limit.settings);
     this.error.retryAfterMs = this.limit.retryAfter(now);

@@ -40,12 +40,23 @@ export class UpstreamSlot implements Upstream {
     return isOwnCookie(this.current?.content.sticky, pair);
   }
 
-  send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
-    return this.rate === null ? this.forward(request, callbacks) : this.rate.send(request, callbacks, this);
+  get timeLimit(): number {
+    return this.current?.content.timeLimit ?? 0;
   }
 
-  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
-    if (this.current !== null) return this.current.send(request, callbacks);
+  get requestTimeout(): number {
+    return this.current?.timesBody === true ? this.timeLimit : 0;
+  }
+
+  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
+    const { rate } = this;
+    // A request without time left must not use up the rate.
+    if (rate === null || (waited > 0 && waited >= (this.timeLimit || Infinity))) return this.forward(request, callbacks, waited);
+    return rate.send(request, callbacks, this, waited);
+  }
+
+  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited: number): UpstreamCall {
+    if (this.current !== null) return this.current.send(request, callbacks, waited);
     callbacks.error(new ProxyError('NoEndpoint', `${this.name} does not exist`));
     return noCall;
   }

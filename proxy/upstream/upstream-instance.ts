@@ -151,8 +151,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return this.selector?.usable ?? this.targets;
   }
 
-  send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
-    return this.policies === null ? this.attempt(request, callbacks, null) : this.policies.send(request, callbacks);
+  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
+    return this.policies?.send(request, callbacks, waited) ?? this.attempt(request, callbacks, null);
   }
 
   private policiesOf(content: UpstreamContent): Policies | null {

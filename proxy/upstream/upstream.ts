@@ -87,8 +87,12 @@ export interface Upstream {
   readonly readyServers?: readonly string[];
   /** Calls `fn` when `readyServers` may have changed, until the returned function is called. */
   watch?(fn: () => void): () => void;
-  /** Callbacks may be called before send() returns. */
-  send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall;
+  /** Milliseconds of its TimeLimiter; 0 or absent = none. */
+  readonly timeLimit?: number;
+  /** The same, if the limit is that of a route and so covers the whole request. */
+  readonly requestTimeout?: number;
+  /** Callbacks may be called before send() returns. `waited`: milliseconds of the time limit that are used up. */
+  send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited?: number): UpstreamCall;
 }
 
 /** For forward proxies. The caller disposes of it. */

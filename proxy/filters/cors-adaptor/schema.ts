@@ -55,6 +55,7 @@ export const corsAdaptorSchema = defineFilterSchema({
   results: ['preflighted', 'rejected'],
   answers: ['preflighted'],
   role: 'responder',
+  decorates: 'always',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

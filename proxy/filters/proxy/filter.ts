@@ -60,6 +60,10 @@ class ProxyFilter implements FilterInstance {
     return this.pools.some(({ cache }) => cache !== undefined);
   }
 
+  get requestTimeout(): number {
+    return this.pools.main.upstream.requestTimeout ?? 0;
+  }
+
   handle(ctx: RequestContext): HandleResult {
     const { request } = ctx;
     if (request === null) return failCall(ctx, new ProxyError('Internal', `no request in ${ctx.namespace}`));

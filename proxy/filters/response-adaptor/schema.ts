@@ -33,6 +33,7 @@ export const responseAdaptorSchema = defineFilterSchema({
   }),
   results: ['responseNotFound', 'compressFailed', 'decompressFailed', 'buildErr'],
   role: 'adaptor',
+  decorates: 'reached',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

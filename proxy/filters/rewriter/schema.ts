@@ -146,6 +146,7 @@ export const rewriterSchema = defineFilterSchema({
   spec: z.strictObject({ steps: list(step, 2048, 'Steps, in order.') }),
   results: ['responded', ...ownResults],
   answers: ['responded'],
+  decorates: 'reached',
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

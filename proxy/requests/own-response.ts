@@ -1,0 +1,35 @@
+// Responses that the gateway makes after routing, but before a flow starts, such as 413 or the redirect to HTTPS. They get the
+// headers that the pipelines of the route add to all responses. No other filter runs, so nothing is counted or called.
+
+import { ProxyError, type ProxyErrorCode } from '#proxy/exchange/error.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
+import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { misuse } from '#proxy/pipeline/misuse.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { PathError } from '#proxy/primitives/path-readings.ts';
+import { EffortError } from '#proxy/primitives/regexp.ts';
+
+export interface Refusal {
+  readonly code: ProxyErrorCode;
+  /** For the access log. */
+  readonly message?: string;
+}
+
+/** `ctx` is used for nothing else. If a filter fails, the response keeps its status and lacks the headers. */
+export function decorate(response: PipelineResponse, ctx: Context, pipelines: readonly PipelineInstance[]): void {
+  try {
+    pipelines.reduce((isAdmitted, pipeline) => pipeline.decorate(ctx, isAdmitted), true);
+    ctx.runResponseHooks(response);
+  } catch (error) {
+    if (!(error instanceof EffortError || error instanceof PathError)) misuse.failures++;
+  }
+}
+
+export function emptyResponse(status: number, headers = new HeaderList()): PipelineResponse {
+  return { status, reason: '', headers, body: null };
+}
+
+export function internalError(error: unknown): ProxyError {
+  return new ProxyError('Internal', error instanceof Error ? error.message : String(error), { cause: error });
+}
