@@ -65,7 +65,8 @@ export class Fetch extends Forward {
     const { cache, request } = this.lookup;
     if (this.occasion.inBackground) this.continueUnattended();
     this.limitLease(cache.policy.maxWait);
-    this.call = cache.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this);
+    const waited = this.occasion.inBackground ? 0 : this.lookup.waited;
+    this.call = cache.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this, waited);
   }
 
   head(head: ResponseHead, body: Body | null): void {

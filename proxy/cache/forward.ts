@@ -28,6 +28,8 @@ export interface Requester {
   readonly facts: CacheRequest;
   readonly client: CacheClient;
   readonly directoryKey: string;
+  /** Milliseconds of the pool's time limit that are used up. */
+  readonly waited: number;
   /** Responds with a stored response. */
   serve(entry: Entry, parameters: string, now: number): void;
   /** Records the outcome in metrics, the access log and Cache-Status (RFC 9211). */
@@ -92,7 +94,7 @@ export class Bypass extends Forward {
   }
 
   start(): void {
-    this.call = this.lookup.cache.upstream.send(this.lookup.request, this);
+    this.call = this.lookup.cache.upstream.send(this.lookup.request, this, this.lookup.waited);
   }
 
   head(head: ResponseHead, body: Body | null): void {

@@ -47,7 +47,7 @@ export function sendCached(
 ): UpstreamCall {
   const { arrival } = ctx;
   // Without it, nothing is known about credentials that filters have removed.
-  if (arrival === null) return cache.upstream.send(request, client);
+  if (arrival === null) return cache.upstream.send(request, client, ctx.waited);
   const known = ctx.namespace === defaultNamespace ? arrival : request;
   const facts = new CacheRequest(request, known, arrival, cache.policy);
   const { link = null } = client;
@@ -64,6 +64,7 @@ class Lookup implements Requester, UpstreamCall {
   readonly facts: CacheRequest;
   readonly client: CacheClient;
   readonly directoryKey: string;
+  waited: number;
   private readonly ctx: RequestContext;
   private directory: Directory | null = null;
   private forward: Forward | null = null;
@@ -74,6 +75,7 @@ class Lookup implements Requester, UpstreamCall {
   constructor(cache: PoolCache, { ctx, request, facts }: Subject, client: CacheClient) {
     this.cache = cache;
     this.ctx = ctx;
+    this.waited = ctx.waited;
     this.request = request;
     this.facts = facts;
     this.client = client;
@@ -154,11 +156,12 @@ class Lookup implements Requester, UpstreamCall {
       this.refresh(stale, now);
       return this.serve(stale, this.waits > 0 ? 'fwd=stale; collapsed' : 'hit; detail=stale-if-error', now);
     }
-    const waitedInVain = this.awaited?.tag === flight.tag || this.waits === mostWaits;
+    const isLate = this.timeLeft <= 0;
+    const waitedInVain = isLate || this.awaited?.tag === flight.tag || this.waits === mostWaits;
     if (waitedInVain && stale !== null && coversError(stale.record, now)) {
       return this.serve(stale, 'fwd=stale; collapsed', now);
     }
-    const goesAlone = policy.maxWait <= 0 || reason === 'request' || store.flights.isUncacheable(flight);
+    const goesAlone = isLate || policy.maxWait <= 0 || reason === 'request' || store.flights.isUncacheable(flight);
     const lease = goesAlone ? null : store.flights.acquire(flight);
     if (lease === 'taken' && !waitedInVain) return this.wait(flight);
     const hasLease = lease === 'acquired';
@@ -200,10 +203,27 @@ class Lookup implements Requester, UpstreamCall {
   }
 
   private wait(flight: Flight): void {
-    const { store, policy } = this.cache;
+    const { store, policy, scope } = this.cache;
+    const since = scope.now();
     this.waits++;
     this.awaited = flight;
-    this.stopWaiting = store.flights.wait(flight, policy.maxWait, () => this.look());
+    const wake = (waited: number): void => {
+      this.stopWaiting?.();
+      this.waited += waited;
+      this.look();
+    };
+    const leave = store.flights.wait(flight, policy.maxWait, () => wake(scope.now() - since));
+    // Requests share the wait for a lease, but each has its own time limit.
+    const { timeLeft } = this;
+    const cancelTimer = timeLeft < policy.maxWait ? scope.timer(Math.ceil(timeLeft), () => wake(timeLeft + 1)) : null;
+    this.stopWaiting = () => {
+      leave();
+      cancelTimer?.();
+    };
+  }
+
+  private get timeLeft(): number {
+    return (this.cache.upstream.timeLimit || Number.POSITIVE_INFINITY) - this.waited;
   }
 
   private send(forward: Forward): void {

@@ -30,7 +30,7 @@ export interface FlowNode {
   readonly jumps: ReadonlyMap<string, number> | null;
   /** Later nodes that may read the response to its request. Absent if the request is left alone at this node. */
   readonly readers?: readonly Reader[] | undefined;
-  readonly schema?: Pick<FilterSchema, 'role' | 'decorates'> | undefined;
+  readonly schema?: Pick<FilterSchema, 'role' | 'decorates' | 'results'> | undefined;
 }
 
 export interface PipelineParts {
@@ -91,12 +91,13 @@ export class PipelineInstance implements RunningFlow {
     for (let index = 0; index < this.nodes.length;) {
       const node = this.nodes[index];
       if (node === undefined || node.filter === null) return false;
-      const { decorates, role } = node.schema ?? {};
+      const { decorates, role, results = [] } = node.schema ?? {};
       const runs = decorates === 'always' || (decorates === 'reached' && isReached);
       const result = runs && node.namespace === defaultNamespace ? node.filter.handle(ctx) : '';
       ctx.answer = null;
       const target = typeof result === 'string' ? node.jumps?.get(result) : undefined;
-      if (role !== 'adaptor' && (!runs || (result !== '' && target === undefined))) isReached = false;
+      const decides = role !== 'adaptor' || node.jumps !== null || results.includes('result0');
+      if (decides && (!runs || (result !== '' && target === undefined))) isReached = false;
       index = target ?? index + 1;
     }
     return isReached;

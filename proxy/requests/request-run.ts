@@ -19,6 +19,7 @@ import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
+import { blame } from './blame.ts';
 import { GrpcDeadline } from './grpc-deadline.ts';
 import { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal } from './own-response.ts';
@@ -470,31 +471,12 @@ export class RequestRun {
       isLogged: ctx?.isLogged ?? true,
       upstreams: ctx?.upstreamNotes ?? noNotes,
     };
-    this.blame(record, outcome.error);
+    const refusal = this.refusal === null ? null : { code: this.refusal, message: this.refusalDetail };
+    const failure = ctx?.failure ?? null;
+    // What aborted the exchange goes before the gateway's refusal: a client that left is never the fault of a server.
+    blame(record, this.ended ?? outcome.error ?? refusal ?? (this.translated || failure?.status === status ? failure : null));
     return record;
   }
-
-  /**
-   * The cause to record: an exceeded limit, else what aborted the exchange (a client that left is never the fault of the
-   * upstream server), else the gateway's refusal, else the error of a filter whose response was sent.
-   */
-  private blame(record: RequestRecord, cut: ProxyError | null): void {
-    const failure = this.ctx?.failure ?? null;
-    const error = this.ended ?? cut;
-    if (error !== null) setError(record, error.code, error.message);
-    else if (this.refusal !== null) setError(record, this.refusal, this.refusalDetail);
-    else if (failure !== null && (this.translated || failure.status === record.status))
-      setError(record, failure.code, failure.message);
-    if (record.error === 'PayloadTooLarge' || record.error === 'UpstreamTooLarge') {
-      record.tags = [...record.tags, 'bodyLimit'];
-    }
-  }
-}
-
-function setError(record: RequestRecord, code: ProxyErrorCode, detail: string): void {
-  record.error = code;
-  record.errorLayer = proxyErrors[code].layer;
-  record.errorDetail = detail;
 }
 
 const noTraces: readonly PipelineTrace[] = [];
