@@ -95,11 +95,7 @@ const pathSchema = z
       64,
       'Request headers to set before the pipeline runs.',
     ).default({}),
-    grpcNoMatchStatus: z
-    .enum(['UNIMPLEMENTED', 'NOT_FOUND'])
-    .meta({ description: 'Status of gRPC calls that match no rule. Default: `UNIMPLEMENTED`.' })
-    .optional(),
-  accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional(),
+    accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional(),
     accessLog: accessLogSchema
       .meta({ description: 'Which requests are logged, and with which fields. Defaults: those of the server.' })
       .optional(),
@@ -254,6 +250,10 @@ const fields = z.strictObject({
       description:
         '`Normalized`, the default, normalises a path such as `//admin` if its spelling changes the route or the decision of a filter. With `AsSent`, such a path can avoid the protection of `/admin`.',
     })
+    .optional(),
+  grpcNoMatchStatus: z
+    .enum(['UNIMPLEMENTED', 'NOT_FOUND'])
+    .meta({ description: 'Status of gRPC calls that match no rule. Default: `UNIMPLEMENTED`.' })
     .optional(),
   accessLogFormat: text('Format of access log lines, with variables such as `{{Time}}`.', 4096).default(''),
   accessLog: accessLogSchema

@@ -104,7 +104,9 @@ export class PoolCall implements UpstreamCallbacks, AbortListener {
     const { cache, upstream } = this.pool;
     // The outcome, and with it the end of this node, may come before send() returns.
     this.call =
-      cache === undefined ? upstream.send(request, this, this.ctx.waited) : sendCached(cache, { ctx: this.ctx, request }, this);
+      cache === undefined
+        ? upstream.send(request, this, this.ctx.waited)
+        : sendCached(cache, { ctx: this.ctx, request }, this);
     return this.turn;
   }
 

@@ -236,6 +236,8 @@ export interface FilterInstance extends HasStates {
    * client's HEAD, range and conditions.
    */
   readsResponse?(namespace: string, own: string): boolean;
+  /** For a filter that `decorates`, if handle() does more than that. */
+  decorate?(ctx: RequestContext): string;
   /** Takes over state of the instance that had this name and kind in the version before. */
   inherit?(previous: FilterInstance): void;
   /** It has gone live. An instance of a change that was given up is disposed of without this. */

@@ -87,14 +87,15 @@ export class PipelineInstance implements RunningFlow {
    * that is left out may be meant for admitted requests only. Returns whether every request like this one passes the flow.
    */
   decorate(ctx: Context, isAdmitted: boolean): boolean {
+    const { answer } = ctx;
     let isReached = isAdmitted;
     for (let index = 0; index < this.nodes.length;) {
       const node = this.nodes[index];
       if (node === undefined || node.filter === null) return false;
       const { decorates, role, results = [] } = node.schema ?? {};
       const runs = decorates === 'always' || (decorates === 'reached' && isReached);
-      const result = runs && node.namespace === defaultNamespace ? node.filter.handle(ctx) : '';
-      ctx.answer = null;
+      const result = runs && node.namespace === defaultNamespace ? (node.filter.decorate?.(ctx) ?? node.filter.handle(ctx)) : '';
+      ctx.answer = answer;
       const target = typeof result === 'string' ? node.jumps?.get(result) : undefined;
       const decides = role !== 'adaptor' || node.jumps !== null || results.includes('result0');
       if (decides && (!runs || (result !== '' && target === undefined))) isReached = false;

@@ -10,16 +10,23 @@ import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { PathError } from '#proxy/primitives/path-readings.ts';
 import { EffortError } from '#proxy/primitives/regexp.ts';
 
+interface Decorators {
+  readonly pipelines: readonly PipelineInstance[];
+  readonly after: PipelineInstance | null;
+}
+
 export interface Refusal {
   readonly code: ProxyErrorCode;
   /** For the access log. */
   readonly message?: string;
 }
 
-/** `ctx` is used for nothing else. If a filter fails, the response keeps its status and lacks the headers. */
-export function decorate(response: PipelineResponse, ctx: Context, pipelines: readonly PipelineInstance[]): void {
+/** `ctx` is used for nothing else. `after` sees the response, as it would after a flow. If a filter fails, the response keeps its status and lacks the headers. */
+export function decorate(response: PipelineResponse, ctx: Context, { pipelines, after }: Decorators): void {
   try {
     pipelines.reduce((isAdmitted, pipeline) => pipeline.decorate(ctx, isAdmitted), true);
+    ctx.answer = response;
+    after?.decorate(ctx, true);
     ctx.runResponseHooks(response);
   } catch (error) {
     if (!(error instanceof EffortError || error instanceof PathError)) misuse.failures++;

@@ -11,7 +11,7 @@ import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/exchange/exch
 import { grpcAnswer, grpcNotFound, isGrpc, readTimeout } from '#proxy/exchange/grpc.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
-import { anyPath, Context, type FlowEnd } from '#proxy/pipeline/context.ts';
+import { anyPath, Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse, UpstreamNote } from '#proxy/pipeline/filter.ts';
 import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/limited-body.ts';
 import { misuse } from '#proxy/pipeline/misuse.ts';
@@ -185,12 +185,16 @@ export class RequestRun {
     prepared: PipelineRequest | null = null,
   ): void {
     const response = 'code' in outcome ? this.refused(outcome) : outcome;
-    const built = pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined);
-    if (built.length > 0) {
-      const request = prepared ?? forwardedRequest(this.exchange, this, this.listener.port.trustedPeers);
-      decorate(response, this.contextOf({ ...request, headers: request.headers.clone(), body: null }), built);
-    }
+    this.decorate(response, pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined), prepared);
     this.send(response);
+  }
+
+  private decorate(response: PipelineResponse, pipelines: PipelineInstance[], prepared: PipelineRequest | null): void {
+    const after = this.fallthrough?.pipeline === true && this.stage !== 'after' ? this.after : null;
+    if (pipelines.length === 0 && after === null) return;
+    const request = prepared ?? forwardedRequest(this.exchange, this, this.listener.port.trustedPeers);
+    const ctx = this.contextOf({ ...request, headers: request.headers.clone(), body: null });
+    decorate(response, ctx, { pipelines, after });
   }
 
   private refused({ code, message = '' }: Refusal): PipelineResponse {
@@ -303,8 +307,10 @@ export class RequestRun {
     if (this.ended !== null || ctx.aborted !== null) {
       ctx.close(ctx.aborted)?.body?.cancel(ctx.aborted);
       // If the client has gone, there is no response, and the exchange ends by itself.
-      if (this.ended !== null) this.send(this.runHooks(ctx, this.refused(this.ended)));
-      return;
+      if (this.ended === null) return;
+      const refusal = this.refused(this.ended);
+      this.decorate(refusal, [], ctx.requests.get(defaultNamespace) ?? null);
+      return this.send(this.runHooks(ctx, refusal));
     }
     let response = ctx.answer;
     if (response === null) {
@@ -474,7 +480,10 @@ export class RequestRun {
     const refusal = this.refusal === null ? null : { code: this.refusal, message: this.refusalDetail };
     const failure = ctx?.failure ?? null;
     // What aborted the exchange goes before the gateway's refusal: a client that left is never the fault of a server.
-    blame(record, this.ended ?? outcome.error ?? refusal ?? (this.translated || failure?.status === status ? failure : null));
+    blame(
+      record,
+      this.ended ?? outcome.error ?? refusal ?? (this.translated || failure?.status === status ? failure : null),
+    );
     return record;
   }
 }

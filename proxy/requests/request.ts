@@ -121,7 +121,8 @@ function serve(
     if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
   }
   const request = prepareRequest(exchange, match, run, port.trustedPeers);
-  if (request === null) return run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
+  if (request === null)
+    return run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
   run.start(request, match.clientMaxBodySize);
 }
 

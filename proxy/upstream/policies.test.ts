@@ -139,6 +139,20 @@ describe('the time limit of an upstream', () => {
     expect((await ask(upstream)).failure?.code).toBe('CircuitOpen');
   });
 
+  it('includes what a request has waited before, without blaming a server that had little time', async () => {
+    await using origin = await answering(null);
+    using upstreams = new TestUpstreams();
+    const content = { timeLimit: 500, breaker: { ...breaker, size: 1, minimum: 1 } };
+    const upstream = upstreams.create(upstreamContentOf({ port: origin.port, content }));
+    for (const count of [1, 2]) {
+      const sent = new Answer();
+      upstream.send(makeRequest(), sent, 400);
+      await origin.waitForRequests(count);
+      upstreams.clock.advance(100);
+      expect(sent.failure?.code).toBe('UpstreamTimeout');
+    }
+  });
+
   it('leaves an answer alone that has begun', async () => {
     await using origin = await answering('HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nab');
     using upstreams = new TestUpstreams();

@@ -51,7 +51,8 @@ export class UpstreamSlot implements Upstream {
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
     const { rate } = this;
     // A request without time left must not use up the rate.
-    if (rate === null || (waited > 0 && waited >= (this.timeLimit || Infinity))) return this.forward(request, callbacks, waited);
+    if (rate === null || (waited > 0 && waited >= (this.timeLimit || Infinity)))
+      return this.forward(request, callbacks, waited);
     return rate.send(request, callbacks, this, waited);
   }
 

@@ -55,7 +55,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     [
       'a forbidden method',
       { paths: [{ methods: ['GET'] }] },
-      words('2', 'gateway: 405 Method Not Allowed'),
+      words('12', 'gateway: 405 Method Not Allowed'),
       'MethodNotAllowed',
     ],
     [
@@ -101,7 +101,7 @@ describe("the gateway's own answer to a gRPC call", () => {
     const { client } = await place();
     const fields = call.map(([name, value]) => [name, name === ':path' ? 'no-slash' : value] as const);
     await client.headers(1, fields).untilDone(1);
-    expect(ownAnswer(client, 1)).toEqual(words('13', 'gateway: 400 Bad Request'));
+    expect(ownAnswer(client, 1)).toEqual(words('3', 'gateway: 400 Bad Request'));
   });
 
   it('is plain HTTP for other requests', async () => {

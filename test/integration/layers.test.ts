@@ -53,7 +53,11 @@ function ownObjects() {
   ];
   return [
     server('own', ports.own, paths, { globalFilter: 'all' }),
-    object('GlobalFilter', 'all', { beforePipeline: { flow: [{ filter: 'x-global' }], filters: [adding('x-global')] } }),
+    object('GlobalFilter', 'all', {
+      beforePipeline: { flow: [{ filter: 'x-global' }], filters: [adding('x-global')] },
+ afterPipeline: { flow: [{ filter: 'after' }], filters: [{ name: 'after', kind: 'ResponseAdaptor', header: { set: { 'x-after': '1' } } }] },
+ fallthrough: { pipeline: true },
+    }),
     pipeline('small', [adding('x-all'), guard, cors, adding('x-admitted'), proxy()]),
     pipeline('rate', [proxy({ timeLimiterPolicy: 'limit', rateLimiterPolicy: 'slow' })], { resilience }),
     pipeline('cache', [proxy({ timeLimiterPolicy: 'limit', memoryCache: {} })], { resilience }),
@@ -101,7 +105,10 @@ function kubernetesObjects() {
 }
 
 const marks = ({ status, headers }: Answer): string =>
-  [status, ...['x-global', 'x-all', 'x-admitted', 'access-control-allow-origin'].filter((name) => headers.has(name))].join(' ');
+  [
+    status,
+    ...['x-global', 'x-after', 'x-all', 'x-admitted', 'access-control-allow-origin'].filter((name) => headers.has(name)),
+  ].join(' ');
 
 describe("edits of a backend's response", () => {
   it('leave the redirect to the login page alone', async () => {
@@ -119,16 +126,16 @@ describe("edits of a backend's response", () => {
 
 describe("the gateway's own responses", () => {
   it('get the headers for all responses, but not those behind a guard, if the flow does not start', async () => {
-    const expected = 'x-global x-all access-control-allow-origin';
+    const expected = 'x-global x-after x-all access-control-allow-origin';
     expect(marks(await ask(ports.own, post('/small', 'too long', origin)))).toBe(`413 ${expected}`);
     const options = get('/small', 'a.test', origin, 'Max-Forwards: 0').replace('GET', 'OPTIONS');
     expect(marks(await ask(ports.own, options))).toBe(`204 ${expected}`);
   });
 
   it('get them if a body turns out too long', async () => {
-    const head = get('/small/hang', 'a.test', origin, 'X-Key: key', 'Transfer-Encoding: chunked').replace('GET', 'PUT');
+    const head = get('/small/hang', 'a.test', origin, 'X-Key: key', 'Transfer-Encoding: chunked').replace('GET', 'POST');
     const answer = await ask(ports.own, `${head}8\r\ntoo long\r\n0\r\n\r\n`);
-    expect(marks(answer)).toBe('413 x-global x-all x-admitted access-control-allow-origin');
+    expect(marks(answer)).toBe('413 x-global x-after x-all x-admitted access-control-allow-origin');
   });
 
   it('get those of the GlobalFilter without a path or a pipeline', async () => {

@@ -24,6 +24,11 @@ export const responseAdaptor = defineFilter({
     return {
       ...(template === null ? {} : { readsResponse: template.readsResponse }),
       preflights: 'edits',
+      decorate(ctx) {
+        if (onResponse !== undefined) ctx.onResponse(onResponse);
+        if (ctx.response !== null && template === null) changes.header?.(ctx.response.headers);
+        return '';
+      },
       handle(ctx) {
         const { response, request } = ctx;
         if (onResponse !== undefined) {

@@ -1,6 +1,12 @@
 // Rewriter: runs steps from first to last. There are no loops, so the work for a request is bounded by the spec.
 
-import { defineFilter, type FilterInstance, type FilterScope, type PipelineResponse, type RequestContext } from '#proxy/pipeline/filter.ts';
+import {
+  defineFilter,
+  type FilterInstance,
+  type FilterScope,
+  type PipelineResponse,
+  type RequestContext,
+} from '#proxy/pipeline/filter.ts';
 import { beginEffort } from '#proxy/primitives/regexp.ts';
 import { variablesOf } from '#proxy/variables/variables.ts';
 import { compileAction, compileResponseEdit, type Effect } from './actions.ts';
