@@ -94,7 +94,8 @@ export class PipelineInstance implements RunningFlow {
       if (node === undefined || node.filter === null) return false;
       const { decorates, role, results = [] } = node.schema ?? {};
       const runs = decorates === 'always' || (decorates === 'reached' && isReached);
-      const result = runs && node.namespace === defaultNamespace ? (node.filter.decorate?.(ctx) ?? node.filter.handle(ctx)) : '';
+      const result =
+        runs && node.namespace === defaultNamespace ? (node.filter.decorate?.(ctx) ?? node.filter.handle(ctx)) : '';
       ctx.answer = answer;
       const target = typeof result === 'string' ? node.jumps?.get(result) : undefined;
       const decides = role !== 'adaptor' || node.jumps !== null || results.includes('result0');

@@ -8,7 +8,7 @@ import type { Body } from '#proxy/exchange/exchange.ts';
 import { grpcTrailers } from '#proxy/exchange/grpc.ts';
 
 /** The longest possible timer. Longer deadlines are ignored. */
-const maxTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 export class GrpcDeadline extends BodyRelay {
   private readonly passed: (cause: ProxyError) => void;

@@ -34,7 +34,10 @@ export interface ListenerRuntime {
   /** Name of the listener unit. */
   readonly name: string;
   /** The current owners. The runtime replaces this object on changes. */
-  readonly hosts: Pick<HostTable<PipelineInstance>, 'choose' | 'chooseSolver' | 'route' | 'isForOtherListener'>;
+  readonly hosts: Pick<
+    HostTable<PipelineInstance>,
+    'choose' | 'chooseSolver' | 'statesNotFound' | 'route' | 'isForOtherListener'
+  >;
   /** Pipelines that owners refer to in `before` and `after`. */
   slot(name: string): PipelineSlot<PipelineInstance> | undefined;
   /** Finds the certificate for a host. Absent if the listener has no TLS. */

@@ -20,13 +20,12 @@ import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import { blame } from './blame.ts';
-import { GrpcDeadline } from './grpc-deadline.ts';
+import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
 import { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
 import type { RequestRecord } from '#proxy/records/record.ts';
 import type { TracedRequest } from '#proxy/tracing/traced-request.ts';
-import { longestTimerMs } from '#proxy/upstream/deadlines.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
@@ -185,7 +184,11 @@ export class RequestRun {
     prepared: PipelineRequest | null = null,
   ): void {
     const response = 'code' in outcome ? this.refused(outcome) : outcome;
-    this.decorate(response, pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined), prepared);
+    this.decorate(
+      response,
+      pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined),
+      prepared,
+    );
     this.send(response);
   }
 
@@ -252,7 +255,7 @@ export class RequestRun {
     const ms = this.main?.requestTimeout ?? 0;
     if (ms === 0) return;
     const expire = (): void => this.endEarly(new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
-    this.earlierTimer = setTimeout(expire, Math.min(ms, longestTimerMs));
+    this.earlierTimer = setTimeout(expire, Math.min(ms, maxTimerMs));
   }
 
   private readonly stageDone = (end: FlowEnd): void => {

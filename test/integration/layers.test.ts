@@ -55,8 +55,11 @@ function ownObjects() {
     server('own', ports.own, paths, { globalFilter: 'all' }),
     object('GlobalFilter', 'all', {
       beforePipeline: { flow: [{ filter: 'x-global' }], filters: [adding('x-global')] },
- afterPipeline: { flow: [{ filter: 'after' }], filters: [{ name: 'after', kind: 'ResponseAdaptor', header: { set: { 'x-after': '1' } } }] },
- fallthrough: { pipeline: true },
+      afterPipeline: {
+        flow: [{ filter: 'after' }],
+        filters: [{ name: 'after', kind: 'ResponseAdaptor', header: { set: { 'x-after': '1' } } }],
+      },
+      fallthrough: { pipeline: true },
     }),
     pipeline('small', [adding('x-all'), guard, cors, adding('x-admitted'), proxy()]),
     pipeline('rate', [proxy({ timeLimiterPolicy: 'limit', rateLimiterPolicy: 'slow' })], { resilience }),
@@ -107,7 +110,9 @@ function kubernetesObjects() {
 const marks = ({ status, headers }: Answer): string =>
   [
     status,
-    ...['x-global', 'x-after', 'x-all', 'x-admitted', 'access-control-allow-origin'].filter((name) => headers.has(name)),
+    ...['x-global', 'x-after', 'x-all', 'x-admitted', 'access-control-allow-origin'].filter((name) =>
+      headers.has(name),
+    ),
   ].join(' ');
 
 describe("edits of a backend's response", () => {
@@ -133,7 +138,10 @@ describe("the gateway's own responses", () => {
   });
 
   it('get them if a body turns out too long', async () => {
-    const head = get('/small/hang', 'a.test', origin, 'X-Key: key', 'Transfer-Encoding: chunked').replace('GET', 'POST');
+    const head = get('/small/hang', 'a.test', origin, 'X-Key: key', 'Transfer-Encoding: chunked').replace(
+      'GET',
+      'POST',
+    );
     const answer = await ask(ports.own, `${head}8\r\ntoo long\r\n0\r\n\r\n`);
     expect(marks(answer)).toBe('413 x-global x-after x-all x-admitted access-control-allow-origin');
   });

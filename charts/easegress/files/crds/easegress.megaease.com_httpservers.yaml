@@ -1566,6 +1566,12 @@ spec:
                     - Normalized
                     - AsSent
                   description: '`Normalized`, the default, normalises a path such as `//admin` if its spelling changes the route or the decision of a filter. With `AsSent`, such a path can avoid the protection of `/admin`.'
+                grpcNoMatchStatus:
+                  type: string
+                  enum:
+                    - UNIMPLEMENTED
+                    - NOT_FOUND
+                  description: 'Status of gRPC calls that match no rule. Default: `UNIMPLEMENTED`.'
                 accessLogFormat:
                   type: string
                   maxLength: 4096
