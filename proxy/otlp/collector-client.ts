@@ -11,6 +11,7 @@ import { gzip } from 'node:zlib';
 import type { Collector } from '#proxy/contract/collector.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { ExportError } from './export-error.ts';
+import { retryDelayIn } from './retry-info.ts';
 
 export interface CollectorClient {
   /** Resolves to the number of items that the collector has rejected. Any error but an ExportError is one of the connection. */
@@ -53,6 +54,8 @@ const compress = promisify(gzip);
 const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 /** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE, DATA_LOSS. */
 const retryableCodes: ReadonlySet<number> = new Set([1, 4, 10, 11, 14, 15]);
+/** Retryable only if the collector says when. */
+const resourceExhausted = 8;
 
 export function postingClient(
   collector: Omit<Collector, 'protocol'>,
@@ -126,12 +129,16 @@ function explained(error: NodeJS.ErrnoException): Error {
   return isPlain ? new ExportError('the server does not speak TLS; start the endpoint with http://', null) : error;
 }
 
-function checkStatus(status: number, retryAfter = ''): void {
+function checkStatus(status: number, retryAfter: string | undefined): void {
   if (status >= 200 && status < 300) return;
-  // RFC 9110 10.2.3: seconds, or a date.
-  const asked = retryAfter.includes(' ') ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
-  const wait = retryableStatuses.has(status) ? Math.max(0, asked || 0) : null;
+  const wait = retryableStatuses.has(status) ? (delayOf(retryAfter) ?? 0) : null;
   throw new ExportError(`the collector responded with status ${status}`, wait);
+}
+
+/** RFC 9110 10.2.3: seconds, or a date. */
+function delayOf(retryAfter: string | undefined): number | null {
+  const ms = retryAfter?.includes(' ') ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
+  return Number.isNaN(ms) ? null : Math.max(0, ms);
 }
 
 function grpcClient(
@@ -204,8 +211,10 @@ function checkCall(fields: IncomingHttpHeaders): void {
   const code = Number(fields['grpc-status']);
   if (code === 0) return;
   if (Number.isNaN(code)) throw new ExportError(noGrpc, null);
+  const asked = retryDelayIn(String(fields['grpc-status-details-bin'] ?? '')) ?? delayOf(fields['retry-after']);
+  const isRetryable = retryableCodes.has(code) || (code === resourceExhausted && asked !== null);
   throw new ExportError(
     `the collector responded with gRPC status ${code}${codeNames.get(code) ?? ''}`,
-    retryableCodes.has(code) ? 0 : null,
+    isRetryable ? (asked ?? 0) : null,
   );
 }

@@ -105,6 +105,34 @@ it.each([
   expect(seen).toMatchObject({ sent: 2 - dropped, dropped, troubles: { length: dropped } });
 });
 
+const field = (number: number, ...parts: Buffer[]): Buffer =>
+  Buffer.concat([Buffer.of((number << 3) | 2, Buffer.concat(parts).length), ...parts]);
+const detail = (type: string, value: Buffer): Buffer =>
+  field(3, field(1, Buffer.from(`type.googleapis.com/google.rpc.${type}`)), field(2, value));
+const retryInfo = (...duration: number[]) => {
+  const details = [detail('ErrorInfo', Buffer.of()), detail('RetryInfo', field(1, Buffer.from(duration)))];
+  return { 'grpc-status-details-bin': Buffer.concat(details).toString('base64').replaceAll('=', '') };
+};
+
+it.each([
+  [8, retryInfo(8, 2, 16, 0x80, 0xca, 0xb5, 0xee, 1), 2500],
+  [8, retryInfo(), 0],
+  [8, retryInfo(8, ...Buffer.alloc(9, 0xff), 1), 0],
+  [8, { 'retry-after': '3' }, 3000],
+  [8, {}, null],
+  [14, retryInfo(8, 2), 2000],
+  [14, { 'grpc-status-details-bin': 'Gv8' }, 0],
+  [3, retryInfo(8, 2), null],
+])('reads when to retry after gRPC status %i with %j', async (status, fields, retryAfter) => {
+  const server = createServer((_, response) => response.writeHead(200, { 'grpc-status': status, ...fields }).end());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = collectorClient({ protocol: 'grpc', url, headers: {}, gzip: false }, 'logs', new Outbound(allowAll));
+  await expect(client.send(Buffer.of(), AbortSignal.timeout(10_000))).rejects.toMatchObject({ retryAfter });
+  client.close();
+  server.close();
+});
+
 it('sends a batch that is too large in parts', async () => {
   using server = await serveLocally((request, response) => {
     void text(request).then((body) => response.writeHead(body.length > 2 ** 20 ? 413 : 200).end());

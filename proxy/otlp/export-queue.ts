@@ -131,7 +131,7 @@ export class ExportQueue<T> {
     } catch (error) {
       counted(0, batch.length);
       this.report(error);
-      // The collector's Retry-After also applies to the next batch.
+      // The delay that the collector asks for also applies to the next batch.
       if (error instanceof ExportError && error.retryAfter)
         await this.pause(Math.min(error.retryAfter, longestPauseMs));
     }

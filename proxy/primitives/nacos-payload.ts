@@ -5,6 +5,8 @@
 //
 // These few fields do not justify a protobuf library.
 
+import { bytesFields, lastField, wireType } from './protobuf.ts';
+
 export interface Payload {
   /** The Java class of the body, such as `SubscribeServiceRequest`. */
   readonly type: string;
@@ -14,7 +16,6 @@ export interface Payload {
 
 /** A compression flag and a length stand before each gRPC message. */
 const prefixBytes = 5;
-const wire = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
 /** Returns the payload as one gRPC message. */
 export function encodeFrame({ type, headers = {}, body }: Payload): Buffer {
@@ -61,49 +62,18 @@ export class FrameReader {
 
 function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const value = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
-  const head = [(number << 3) | wire.bytes];
+  const head = [(number << 3) | wireType.bytes];
   let length = value.length;
   for (; length > 0x7f; length >>>= 7) head.push((length & 0x7f) | 0x80);
   return Buffer.concat([Buffer.from([...head, length]), value]);
 }
 
 function decode(message: Buffer): Payload {
-  const metadata = last(message, 2);
-  const headers = all(metadata, 7).map((entry) => [last(entry, 1).toString(), last(entry, 2).toString()] as const);
-  const json = last(last(message, 3), 2).toString();
+  const metadata = lastField(message, 2);
+  const headers = bytesFields(metadata, 7).map(
+    (entry) => [lastField(entry, 1).toString(), lastField(entry, 2).toString()] as const,
+  );
+  const json = lastField(lastField(message, 3), 2).toString();
   const body: unknown = json === '' ? {} : JSON.parse(json);
-  return { type: last(metadata, 3).toString(), headers: Object.fromEntries(headers), body };
-}
-
-function last(message: Buffer, number: number): Buffer {
-  return all(message, number).at(-1) ?? Buffer.alloc(0);
-}
-
-/** Returns the values of a length-delimited field, and skips all other fields. */
-function all(message: Buffer, number: number): Buffer[] {
-  const values: Buffer[] = [];
-  let at = 0;
-  const varint = (): number => {
-    for (let value = 0, factor = 1; factor < 2 ** 70; factor *= 128) {
-      const byte = message[at++];
-      if (byte === undefined) break;
-      value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return value;
-    }
-    throw new Error('the message has an invalid number');
-  };
-  while (at < message.length) {
-    const tag = varint();
-    const type = tag % 8;
-    if (type === wire.varint) varint();
-    else if (type === wire.fixed64) at += 8;
-    else if (type === wire.fixed32) at += 4;
-    else if (type === wire.bytes) {
-      const length = varint();
-      if (Math.floor(tag / 8) === number) values.push(message.subarray(at, at + length));
-      at += length;
-    } else throw new Error(`the message has the unknown wire type ${type}`);
-  }
-  if (at > message.length) throw new Error('the message ends inside a field');
-  return values;
+  return { type: lastField(metadata, 3).toString(), headers: Object.fromEntries(headers), body };
 }
