@@ -67,7 +67,7 @@ export interface Driver {
  */
 export function eachService(
   link: Pick<Link, 'signal'>,
-  watch: Watch,
+  watch: Pick<Watch, 'services' | 'onServices'>,
   follow: (service: string, signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();

@@ -17,7 +17,7 @@ import {
   type ServiceRegistrySpec,
 } from '#operator/resources/registry/service-registry.ts';
 import type { RegistryAccess } from '#operator/compile/result.ts';
-import { RegistryError } from './registry-error.ts';
+import { RegistryError, TooLargeError } from './registry-error.ts';
 
 export type Credentials = RegistryAccess['credentials'];
 
@@ -135,7 +135,7 @@ export class Link {
       let size = 0;
       for await (const chunk of response as AsyncIterable<Buffer>) {
         size += chunk.length;
-        if (size > mostResponseBytes) throw new RegistryError('BadResponse', 'the response is larger than 64 MiB');
+        if (size > mostResponseBytes) throw new TooLargeError();
         chunks.push(chunk);
       }
       const body = Buffer.concat(chunks);
@@ -308,8 +308,9 @@ const tlsRemedies: readonly (readonly [codes: RegExp, remedy: string])[] = [
 async function unzipped(body: Buffer): Promise<Buffer> {
   try {
     return await promisify(gunzip)(body, { maxOutputLength: mostResponseBytes });
-  } catch {
-    throw new RegistryError('BadResponse', 'the compressed response is invalid, or larger than 64 MiB');
+  } catch (error) {
+    if (error instanceof RangeError) throw new TooLargeError();
+    throw new RegistryError('BadResponse', 'the compressed response is invalid');
   }
 }
 

@@ -12,3 +12,10 @@ export class RegistryError extends Error {
     this.reason = reason;
   }
 }
+
+/** A response exceeds the limit. A driver may be able to ask for less. */
+export class TooLargeError extends RegistryError {
+  constructor() {
+    super('BadResponse', 'the response is larger than 64 MiB');
+  }
+}

@@ -1,6 +1,7 @@
 // The contract of the drivers at full size, with a real Consul. This version does not say when ACLs hide a service, so
 // missing permissions are only tested with the stand-in.
 
+import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { startConsul } from '#test/support/registries/consul-server.ts';
 import { registryContract } from '#test/support/registries/contract.ts';
@@ -20,4 +21,32 @@ test('keeps the instances when Consul restarts without its data, until they regi
   await second.put('orders', { id: 'a', address: '192.0.2.2', port: 1 });
   await seen.has('orders', ['192.0.2.2:1']);
   expect(seen.history).toHaveLength(2);
+});
+
+test('in a catalog above 64 MiB, a change costs less than the services that are followed', async () => {
+  await using server = await startConsul();
+  const register = (Service: string, bytes: number, Status = 'passing') => {
+    const Check = {
+      CheckID: Service,
+      Name: 'alive',
+      ServiceID: Service,
+      Status,
+      Output: randomBytes(bytes / 2).toString('hex'),
+    };
+    return server.register({ Node: Service, Service: { Service, Port: 1 }, Check });
+  };
+  const names = Array.from({ length: 100 }, (_, n) => `followed-${n}`);
+  for (let n = 0; n < 180; n++) await register(`other-${n}`, 400_000);
+  for (const name of names) await register(name, 20_000);
+  await server.put('a//b', { id: 'a', address: '192.0.2.1', port: 1 });
+  await using seen = await follow(server, [...names, 'a//b'], { spec: () => ({ syncInterval: '1h' }) });
+  await seen.is('live');
+  await seen.has('a//b', ['192.0.2.1:1']);
+  const atStart = seen.relay.received;
+  await register('followed-98', 0, 'critical');
+  await seen.has('followed-98', []);
+  await server.put('followed-99', { id: 'b', address: '192.0.2.1', port: 2 });
+  await seen.has('followed-99', ['192.0.2.1:2', '192.0.2.200:1']);
+  expect(seen.relay.received - atStart).toBeLessThan(atStart / 10);
+  expect(seen.warnings).toEqual([]);
 });

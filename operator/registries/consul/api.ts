@@ -1,8 +1,8 @@
 // Requests to Consul, and the instances in its answers.
 
-import type { Instance } from '#operator/registries/driver.ts';
+import type { Instance, Watch } from '#operator/registries/driver.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
-import type { Answer, Call, Link } from '#operator/registries/link.ts';
+import { type Answer, type Call, jsonOf, type Link } from '#operator/registries/link.ts';
 import { type Fields, fieldsOf, itemsOf, tagsOf, textOf, unexpected, weightOf } from '#operator/registries/metadata.ts';
 
 export async function request(link: Link, call: Call): Promise<Answer> {
@@ -34,8 +34,45 @@ export function healthPath(service: string): string {
   return `/v1/health/service/${encodeURIComponent(service.toWellFormed())}`;
 }
 
-/** Reads the answer of `/v1/health/service`. */
-export function healthyInstances(link: Link, json: unknown): Instance[] {
+export async function readService(link: Link, service: string): Promise<readonly Instance[]> {
+  if (fitsInPath(service)) return visibleInstances(link, await request(link, { path: healthPath(service) }));
+  // This is the only other endpoint that has services together with their health. Consul's own UI uses it.
+  const path = '/v1/internal/ui/nodes';
+  const pattern = service.replaceAll(/\W/gu, (sign) => `\\x{${sign.codePointAt(0)?.toString(16)}}`);
+  let answer = await request(link, { path, query: { filter: `Services.Service matches \`(?i)^${pattern}$\`` } });
+  // Not every version of Consul understands this filter.
+  if (answer.status === 400 || answer.status === 500) answer = await request(link, { path });
+  return instancesByService(link, jsonOf(answer)).get(service.toLowerCase()) ?? [];
+}
+
+/** Delivers the answer of `/v1/health/service`, and returns whether it has instances. */
+export function reportHealth(link: Link, watch: Watch, service: string, answer: Answer): boolean {
+  try {
+    const instances = visibleInstances(link, answer);
+    watch.report(service, instances);
+    return instances.length > 0;
+  } catch (error) {
+    if (!(error instanceof HiddenError)) throw error;
+    watch.fail(service, error);
+    return false;
+  }
+}
+
+class HiddenError extends RegistryError {}
+
+/** A token without permission gets an empty list, which only a header tells from a service without instances. */
+function visibleInstances(link: Link, answer: Answer): Instance[] {
+  const instances = healthyInstances(link, jsonOf(answer));
+  if (instances.length > 0 || !isFiltered(answer)) return instances;
+  const remedy = 'give `auth.token` the permissions `service:read` and `node:read`';
+  throw new HiddenError('Unauthorized', `the ACLs of Consul hide instances; ${remedy}`);
+}
+
+export function isFiltered({ headers }: Answer): boolean {
+  return headers['x-consul-results-filtered-by-acls'] === 'true';
+}
+
+function healthyInstances(link: Link, json: unknown): Instance[] {
   if (!Array.isArray(json)) throw unexpected('Consul');
   return json.map(fieldsOf).flatMap((entry) => {
     if (!('Service' in entry)) throw unexpected('Consul');
@@ -44,8 +81,8 @@ export function healthyInstances(link: Link, json: unknown): Instance[] {
   });
 }
 
-/** Reads the list of all nodes. Consul ignores case in names of services, so the keys are in lower case. */
-export function instancesByService(link: Link, json: unknown): Map<string, Instance[]> {
+/** Reads a list of nodes. Consul ignores case in names of services, so the keys are in lower case. */
+function instancesByService(link: Link, json: unknown): Map<string, Instance[]> {
   if (!Array.isArray(json)) throw unexpected('Consul');
   const found = new Map<string, Instance[]>();
   for (const node of json.map(fieldsOf)) {

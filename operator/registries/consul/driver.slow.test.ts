@@ -4,13 +4,14 @@ import { expect, test } from 'vitest';
 import { startFakeConsul } from '#test/support/registries/consul.ts';
 import { registryContract } from '#test/support/registries/contract.ts';
 import { direct } from '#test/support/registries/direct.ts';
-import { follow } from '#test/support/registries/followed.ts';
+import { follow, type FollowOptions } from '#test/support/registries/followed.ts';
 import { consulCases } from '#test/support/registries/http-cases.ts';
 import { startJsonServer } from '#test/support/registries/json-server.ts';
 
 registryContract('Consul', { start: startFakeConsul }, consulCases);
 
 const one = { id: 'a', address: '192.0.2.1', port: 1 };
+const shared: FollowOptions = { spec: ({ consul }) => ({ consul: { ...consul, maxWatches: 0 } }) };
 
 test('keeps the instances that are missing after the index has gone backwards (D4)', async () => {
   await using server = await startFakeConsul();
@@ -22,19 +23,19 @@ test('keeps the instances that are missing after the index has gone backwards (D
   expect(seen.history).toHaveLength(1);
 });
 
-test('polls each service if the list of all nodes is not offered', async () => {
+test('polls each service if the list of services is not offered', async () => {
   await using server = await startFakeConsul();
   server.hasInternalApi = false;
-  await using seen = await follow(server, ['orders', 'a//b']);
+  await using seen = await follow(server, ['orders', 'a//b'], shared);
   await seen.has('orders', []);
   await server.put('orders', one);
   await seen.has('orders', ['192.0.2.1:1']);
 });
 
-test('does not take a service that ACLs hide in the list of all nodes for an empty one (D6)', async () => {
+test('does not take a service without its own query that ACLs hide for an empty one (D6)', async () => {
   await using server = await startFakeConsul();
   await server.put('orders', one);
-  await using seen = await follow(server, ['orders', 'a//b']);
+  await using seen = await follow(server, ['orders', 'a//b'], shared);
   await seen.has('orders', ['192.0.2.1:1']);
   await using _ = await server.protect?.('orders');
   await server.put('other', one);

@@ -3,12 +3,10 @@
 import type { Announcement, Driver, Instance } from '#operator/registries/driver.ts';
 import { RegistryError } from '#operator/registries/registry-error.ts';
 import type { Link } from '#operator/registries/link.ts';
+import { inBatches } from '#operator/registries/metadata.ts';
 import { Rereading } from '#operator/registries/rereading.ts';
 import { announcedIn, instancesOf, markedId, markedName, type Entry } from '#operator/registries/stored-instances.ts';
 import { changedKeys, probe, put, remove, scan } from './client.ts';
-
-/** For more services, one scan of the prefix is cheaper than a request for each. */
-const mostSingleReads = 16;
 
 export const etcdDriver: Driver = {
   async watch(link, watch) {
@@ -56,15 +54,16 @@ async function readAll(
   services: readonly string[],
 ): Promise<Map<string, readonly Instance[] | RegistryError>> {
   const prefix = prefixOf(link);
-  const entries = new Map(services.map((service): [string, Entry[]] => [service, []]));
-  const scanOne = (only?: string): Promise<void> =>
-    scan(link, only === undefined ? prefix : `${prefix}${only}/`, ({ key, value }) => {
-      const { service, name } = partsOf(key, prefix);
+  const readOne = async (service: string) => {
+    const entries: Entry[] = [];
+    await scan(link, `${prefix}${service}/`, ({ key, value }) => {
+      const parts = partsOf(key, prefix);
       // The range of `a` also holds the service `a/b`.
-      if (service === (only ?? service)) entries.get(service)?.push({ name, value });
+      if (parts.service === service) entries.push({ name: parts.name, value });
     });
-  await (services.length > mostSingleReads ? scanOne() : Promise.all(services.map(scanOne)));
-  return new Map([...entries].map(([service, found]) => [service, instancesOf(found)]));
+    return [service, instancesOf(entries)] as const;
+  };
+  return new Map(await inBatches(services, readOne));
 }
 
 function prefixOf({ spec }: Link): string {

@@ -1,10 +1,13 @@
 // Against a stand-in. test/registries/eureka.test.ts runs the same contract against a real Eureka.
 
 import { expect, test } from 'vitest';
+import { mostResponseBytes } from '#operator/registries/link.ts';
 import { registryContract } from '#test/support/registries/contract.ts';
 import { startFakeEureka } from '#test/support/registries/eureka.ts';
 import { follow, soon } from '#test/support/registries/followed.ts';
 import { eurekaCases } from '#test/support/registries/http-cases.ts';
+import { startJsonServer } from '#test/support/registries/json-server.ts';
+import type { RegistryServer } from '#test/support/registries/registry-server.ts';
 
 registryContract('Eureka', { start: startFakeEureka }, eurekaCases);
 
@@ -23,6 +26,23 @@ test('fetches the full list only at the start and when the hash differs (D4)', a
   expect(fullLists()).toBe(1);
   await server.breakHistory();
   await expect.poll(fullLists, soon).toBe(2);
+});
+
+test('polls each service if the full list is too large', async () => {
+  const instance = { instanceId: 'a', ipAddr: '192.0.2.1', status: 'UP', port: { $: 1, '@enabled': 'true' } };
+  await using server = await startJsonServer(({ path }) => ({
+    body: path === '/eureka/apps/' ? ' '.repeat(mostResponseBytes + 1) : { application: { name: 'ORDERS', instance } },
+  }));
+  const spec: RegistryServer['spec'] = (route) => ({
+    type: 'eureka',
+    endpoints: [`127.0.0.1:${route.portOf(server.port)}`],
+    syncInterval: '50ms',
+  });
+  await using seen = await follow({ ports: [server.port], spec }, ['orders']);
+  await seen.has('orders', ['192.0.2.1:1']);
+  instance.port.$ = 2;
+  await seen.has('orders', ['192.0.2.1:2']);
+  expect(server.calls.filter(({ path }) => path === '/eureka/apps/')).toHaveLength(1);
 });
 
 test('keeps the instances if Eureka restarts with only itself between two polls (D3)', async () => {

@@ -1,10 +1,11 @@
 // Watches Eureka as its own client does: one full list, and then the recent changes. Each list of changes has a hash
 // that counts all instances by status. If the copy here counts differently, it is fetched again.
+// If a list is too large, each service is polled instead.
 
-import type { Driver, Instance } from '#operator/registries/driver.ts';
-import { RegistryError } from '#operator/registries/registry-error.ts';
+import type { Driver, Instance, Watch } from '#operator/registries/driver.ts';
+import { RegistryError, TooLargeError } from '#operator/registries/registry-error.ts';
 import { jsonOf, type Link } from '#operator/registries/link.ts';
-import { fieldsOf } from '#operator/registries/metadata.ts';
+import { fieldsOf, inBatches } from '#operator/registries/metadata.ts';
 import { poll } from '#operator/registries/poll.ts';
 import { announcer } from './announcer.ts';
 import { appPath, entriesOf, type Entry, fullListing, instanceOf, listingOf, request } from './api.ts';
@@ -23,41 +24,61 @@ interface Known {
 type Copy = Map<string, Map<string, Known>>;
 
 export const eureka: Driver = {
-  watch(link, watch) {
-    let copy: Copy = new Map();
-    let fullAt = -Infinity;
-    let roundAt = -Infinity;
-    return poll(link, watch, async () => {
-      const now = link.clock.now();
-      const outcome = now - roundAt < longestGapMs ? await applyChanges(link, copy) : 'unknown';
-      if (outcome !== 'equal' || now - fullAt >= fullIntervalMs) {
-        const { entries } = await fullListing(link);
-        // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.
-        // The list is seldom empty then, because a server usually registers itself.
-        const known = [...copy.values()].reduce((sum, { size }) => sum + size, 0);
-        if (outcome === 'different' && known > 0 && entries.length * 2 <= known) {
-          throw new RegistryError('BadResponse', 'Eureka has lost most of its instances');
-        }
-        copy = new Map();
-        for (const entry of entries) store(link, copy, entry);
-        fullAt = now;
-      }
-      roundAt = now;
-      watch.alive();
-      for (const service of watch.services) {
-        const known = [...(copy.get(service.toUpperCase())?.values() ?? [])];
-        const instances = known.flatMap(({ instance }) => instance ?? []);
-        watch.report(service, instances);
-      }
-    });
+  async watch(link, watch) {
+    try {
+      await followAll(link, watch);
+    } catch (error) {
+      if (!(error instanceof TooLargeError)) throw error;
+      await poll(link, watch, () => readEach(link, watch));
+    }
   },
-
-  async read(link, service) {
-    return (await entriesOfService(link, service)).flatMap((entry) => instanceOf(link, entry) ?? []);
-  },
-
+  read,
   announcer,
 };
+
+async function read(link: Link, service: string): Promise<Instance[]> {
+  return (await entriesOfService(link, service)).flatMap((entry) => instanceOf(link, entry) ?? []);
+}
+
+async function readEach(link: Link, watch: Watch): Promise<void> {
+  await inBatches(watch.services, async (service) => {
+    try {
+      watch.report(service, await read(link, service));
+    } catch (error) {
+      if (!(error instanceof TooLargeError)) throw error;
+      watch.fail(service, error);
+    }
+  });
+}
+
+function followAll(link: Link, watch: Watch): Promise<void> {
+  let copy: Copy = new Map();
+  let fullAt = -Infinity;
+  let roundAt = -Infinity;
+  return poll(link, watch, async () => {
+    const now = link.clock.now();
+    const outcome = now - roundAt < longestGapMs ? await applyChanges(link, copy) : 'unknown';
+    if (outcome !== 'equal' || now - fullAt >= fullIntervalMs) {
+      const { entries } = await fullListing(link);
+      // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.
+      // The list is seldom empty then, because a server usually registers itself.
+      const known = [...copy.values()].reduce((sum, { size }) => sum + size, 0);
+      if (outcome === 'different' && known > 0 && entries.length * 2 <= known) {
+        throw new RegistryError('BadResponse', 'Eureka has lost most of its instances');
+      }
+      copy = new Map();
+      for (const entry of entries) store(link, copy, entry);
+      fullAt = now;
+    }
+    roundAt = now;
+    watch.alive();
+    for (const service of watch.services) {
+      const known = [...(copy.get(service.toUpperCase())?.values() ?? [])];
+      const instances = known.flatMap(({ instance }) => instance ?? []);
+      watch.report(service, instances);
+    }
+  });
+}
 
 /** Returns how the copy now compares with the server. */
 async function applyChanges(link: Link, copy: Copy): Promise<'equal' | 'different' | 'unknown'> {

@@ -8,6 +8,11 @@ export const consulSettings = z.strictObject({
   namespace: text('Namespace in Consul Enterprise.', 253).optional(),
   partition: text('Admin partition in Consul Enterprise.', 253).optional(),
   includeWarning: flag('Also uses instances with a check in the state `warning`.').default(false),
+  maxWatches: integer(
+    'Services that get a blocking query, and so a connection, of their own. The others share three queries.',
+    0,
+    10_000,
+  ).default(48),
   serviceTags: list(requiredText('A tag.', 256), 64, 'Uses only instances that have all of these tags.').default([]),
 });
 

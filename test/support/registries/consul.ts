@@ -53,7 +53,7 @@ const admin = { 'x-consul-token': adminToken };
 
 export interface FakeConsul extends ConsulServer {
   readonly calls: readonly Call[];
-  /** False: like a proxy that passes only the public API. */
+  /** False: like a proxy that passes neither the list of nodes nor that of services. */
   hasInternalApi: boolean;
   /** Loses the catalog and the index, without closing a connection. */
   restart(): void;
@@ -92,6 +92,8 @@ export async function startFakeConsul(): Promise<FakeConsul> {
       await once(events, 'change', { signal }).catch(() => 'the wait is over');
     }
     const [, kind = '', name = ''] = /^\/v1\/(\w+\/\w+)\/(.*)$/.exec(decodeURIComponent(path)) ?? [];
+    if (query.has('filter') && kind === 'health/service')
+      return { body: [], headers: { 'x-consul-index': String(index) } };
     const all = [...catalog.values()];
     const asked = all.filter(({ service }) => kind !== 'health/service' || service['Service'] === name);
     const shown = asked.filter(({ service }) => token !== undefined || service['Service'] !== hidden);
@@ -99,6 +101,15 @@ export async function startFakeConsul(): Promise<FakeConsul> {
     const reply = (json: unknown): Reply => ({ body: json, headers: { 'x-consul-index': String(index), ...filtered } });
     if (kind === 'health/service') {
       return reply(shown.map(({ node, service, checks }) => ({ Node: node, Service: service, Checks: checks })));
+    }
+    if (fake.hasInternalApi && path === '/v1/catalog/services') {
+      return reply(Object.fromEntries(shown.map(({ service }) => [textOf(service['Service']), []])));
+    }
+    if (kind === 'health/state') {
+      const checks = shown.flatMap(({ node, service, checks: own }) =>
+        own.map((check): Fields => ({ ...fieldsOf(check), Node: node['Node'], ServiceName: service['Service'] })),
+      );
+      return reply(checks.filter((check) => check['Status'] === name));
     }
     const nodes = Map.groupBy(shown, ({ node }) => node['Node']);
     if (kind === 'catalog/node') {

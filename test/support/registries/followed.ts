@@ -45,7 +45,7 @@ export function driverOf({ type }: ServiceRegistrySpec): Promise<Driver> {
 }
 
 export async function follow(
-  server: RegistryServer,
+  server: Pick<RegistryServer, 'ports' | 'spec'>,
   services: readonly string[],
   options: FollowOptions = {},
 ): Promise<Followed> {

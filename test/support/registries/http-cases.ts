@@ -1,12 +1,11 @@
 // Tests of Consul and Eureka that run against both the stand-in and the real server.
 
 import { expect, test } from 'vitest';
-import { mostQueries } from '#operator/registries/consul/driver.ts';
 import type { Announcement } from '#operator/registries/driver.ts';
 import type { ConsulServer } from './consul.ts';
 import { direct } from './direct.ts';
 import type { EurekaServer } from './eureka.ts';
-import { follow, soon } from './followed.ts';
+import { follow, type FollowOptions, soon } from './followed.ts';
 import type { RegistryServer } from './registry-server.ts';
 
 export function announcesEveryField(server: () => RegistryServer): void {
@@ -54,20 +53,41 @@ export function consulCases(server: () => ConsulServer): void {
     await seen.has('blocking', ['192.0.2.1:1']);
   });
 
-  test('follows many services over few connections, with the checks of services and nodes', async () => {
-    const others = Array.from({ length: mostQueries * 5 }, (_, i) => `other-${i}`);
+  test('follows many services over a limited number of connections, with the checks of services and nodes', async () => {
+    const others = Array.from({ length: 240 }, (_, i) => `other-${i}`);
     await server().put('many', { id: 'a', address: '192.0.2.1', port: 1 });
     await server().put('many', { id: 'b', address: '192.0.2.1', port: 2, routable: false });
     const onNode = { Node: 'fragile', Service: { ID: 'c', Service: 'many', Port: 3 } };
     await server().register(onNode);
-    await using seen = await follow(server(), ['many']);
+    await using seen = await follow(server(), [...others, 'many'], { spec: () => ({ syncInterval: '1h' }) });
     await seen.has('many', ['192.0.2.1:1', '192.0.2.200:3']);
-    seen.watcher.want(new Set(['many', ...others]));
-    await seen.has('other-0', []);
+    await seen.is('live');
     await server().register({ ...onNode, Check: { CheckID: 'serfHealth', Name: 'node', Status: 'critical' } });
     await seen.has('many', ['192.0.2.1:1']);
-    expect(seen.relay.made).toBeLessThan(6);
+    expect(seen.relay.open).toBeLessThan(48 + 3 + 8 + 16 + 1);
     expect(seen.warnings).toEqual([]);
+  });
+
+  test.each([0, 1])('learns of each kind of change of a service beyond maxWatches: %i', async (maxWatches) => {
+    const name = `beyond-${maxWatches}`;
+    const spec: FollowOptions['spec'] = ({ consul }) => ({ syncInterval: '1h', consul: { ...consul, maxWatches } });
+    await using seen = await follow(server(), ['first', name], { spec });
+    await seen.is('live');
+    const one = { id: 'a', address: '192.0.2.1', port: 1 };
+    for (const [instance, places] of [
+      [one, ['192.0.2.1:1']],
+      [{ ...one, routable: false }, []],
+      [one, ['192.0.2.1:1']],
+      [{ ...one, port: 2 }, ['192.0.2.1:2']],
+    ] as const) {
+      await server().put(name, instance);
+      await seen.has(name, places);
+    }
+    await server().remove(name, 'a');
+    await seen.has(name, []);
+    await server().put('first', one);
+    await seen.has('first', ['192.0.2.1:1']);
+    await server().remove('first', 'a');
   });
 
   test('follows a name that does not fit in a path (D10)', async () => {

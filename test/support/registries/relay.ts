@@ -11,6 +11,10 @@ export type RelayMode = 'pass' | 'down' | 'silent' | { readonly answer: string }
 export interface Relay extends Route, Disposable {
   /** Connections so far. */
   readonly made: number;
+  /** Connections at present. */
+  readonly open: number;
+  /** Bytes from the registry so far. */
+  readonly received: number;
   /** Also closes all connections. */
   play(mode: RelayMode): void;
 }
@@ -20,6 +24,8 @@ export async function startRelay(ports: readonly number[], tls?: TlsOptions): Pr
   const servers = new Map<number, Server>();
   let mode: RelayMode = 'pass';
   let made = 0;
+  let open = 0;
+  let received = 0;
   const track = (socket: Socket): Socket => {
     sockets.add(socket);
     return socket
@@ -29,11 +35,12 @@ export async function startRelay(ports: readonly number[], tls?: TlsOptions): Pr
   };
   const accept = (port: number, near: Socket): void => {
     made++;
-    track(near);
+    open++;
+    track(near).on('close', () => open--);
     if (mode === 'down') near.destroy();
     else if (mode === 'silent') near.resume();
     else if (mode === 'pass') {
-      const far = track(connect(port, '127.0.0.1'));
+      const far = track(connect(port, '127.0.0.1')).on('data', ({ length }: Buffer) => (received += length));
       near
         .on('close', () => far.destroy())
         .pipe(far)
@@ -60,6 +67,12 @@ export async function startRelay(ports: readonly number[], tls?: TlsOptions): Pr
     portOf: (port) => (servers.get(port)?.address() as AddressInfo | undefined)?.port ?? 0,
     get made() {
       return made;
+    },
+    get open() {
+      return open;
+    },
+    get received() {
+      return received;
     },
     play,
     [Symbol.dispose]() {
