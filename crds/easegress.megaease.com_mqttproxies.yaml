@@ -236,6 +236,12 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   description: Pipelines for packets, at most one for each type.
                   x-kubernetes-list-type: atomic
+                whenForbidden:
+                  type: string
+                  enum:
+                    - drop
+                    - disconnect
+                  description: What happens to an MQTT 3 message of QoS 1 or 2 that the Publish pipeline forbids. `drop` acknowledges it. `disconnect` closes the connection instead.
                 maxAllowedConnection:
                   type: integer
                   description: Maximum number of clients on each proxy. 0 disables the limit.
@@ -344,9 +350,10 @@ spec:
                     whenQueueFull:
                       type: string
                       enum:
+                        - skipAbsent
                         - refuse
                         - dropOldest
-                      description: '`refuse` tells the publisher, so that no acknowledged message is lost. `dropOldest` makes room.'
+                      description: '`refuse` tells the publisher, so that no acknowledged message is lost. `skipAbsent` does the same, except that an absent subscriber misses the message. `dropOldest` makes room.'
                     takeover:
                       type: string
                       enum:

@@ -50,7 +50,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Subscribers of an MQTTProxy keep missing messages."
-          description: "{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). List its sessions to find the subscribers that are behind."
+          description: "{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). Its log and its list of sessions name the subscribers that are absent or behind."
       - alert: EasegressRegistryStale
         expr: max by (namespace, job, registry) (easegress_registry_stale_seconds) > 0
         for: 5m

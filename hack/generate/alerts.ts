@@ -91,7 +91,7 @@ const alerts: readonly Alert[] = [
     severity: 'warning',
     summary: 'Subscribers of an MQTTProxy keep missing messages.',
     description:
-      '{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). List its sessions to find the subscribers that are behind.',
+      '{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). Its log and its list of sessions name the subscribers that are absent or behind.',
   },
   {
     alert: 'EasegressRegistryStale',

@@ -6,7 +6,8 @@ import { MAX_TOPIC_LEVELS } from '#proxy/primitives/mqtt-topics.ts';
 type Format = (value: number) => string;
 
 export function mqttSessionRows(count: Format, size: Format): (readonly [string, string, string, string])[] {
-  const full = '[the publisher is refused, or messages are dropped](mqtt-sessions.md#full-queues)';
+  const full =
+    '[an absent subscriber misses messages; for a connected one, the publisher is refused](mqtt-sessions.md#full-queues)';
   return [
     ['sessions of an MQTTProxy', count(limits.maxSessions), '`sessions.maxCount`', 'new client ids are refused'],
     [

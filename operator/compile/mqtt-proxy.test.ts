@@ -34,6 +34,16 @@ function cluster(): CompilerOptions {
   return { portMode: 'fleet', fleet: { ports: read.ports, defaultCertificate: null, selfMade: false } };
 }
 
+it.each([
+  [{}, 'refuse', true, undefined],
+  [{ sessions: { whenQueueFull: 'refuse' }, whenForbidden: 'disconnect' }, 'refuse', undefined, true],
+  [{ sessions: { whenQueueFull: 'dropOldest' } }, 'dropOldest', undefined, undefined],
+])('gives %j a value of whenQueueFull that older proxies know', (spec, ...expected) => {
+  const { units } = compiled([broker('iot/a', spec)]);
+  const [service] = units.flatMap((unit) => (unit.kind === 'broker' ? [unit.content.service] : []));
+  expect([service?.limits.whenQueueFull, service?.limits.skipsAbsent, service?.closesOnForbidden]).toEqual(expected);
+});
+
 describe('the port of an MQTTProxy', () => {
   it('goes to the oldest object of the namespace that the fleet names', () => {
     const { ports, findings } = compiled(

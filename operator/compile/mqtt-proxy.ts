@@ -71,6 +71,7 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
     brokerMode: spec.brokerMode,
     ...(spec.usernameClaim !== undefined && { usernameClaim: spec.usernameClaim }),
     ...(sessions.takeover === 'sameUser' && { protectsSessions: true }),
+    ...(spec.whenForbidden === 'disconnect' && { closesOnForbidden: true }),
     maxConnections: spec.maxAllowedConnection,
     maxPacketBytes: spec.maxPacketSize,
     retryIntervalMs: durationMs(spec.retryInterval),
@@ -81,7 +82,9 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
       maxSubscriptions: sessions.maxSubscriptions,
       maxQueuedMessages: sessions.maxQueuedMessages,
       maxQueuedBytes: sessions.maxQueuedBytes,
-      whenQueueFull: sessions.whenQueueFull,
+      ...(sessions.whenQueueFull === 'skipAbsent'
+        ? { whenQueueFull: 'refuse', skipsAbsent: true }
+        : { whenQueueFull: sessions.whenQueueFull }),
       maxRetainedMessages: retained.maxCount,
       maxRetainedBytes: retained.maxBytes,
     },

@@ -65,11 +65,12 @@ const sessionsSchema = z
     maxQueuedMessages: integer('Maximum number of undelivered messages of each session.', 1, most).default(100_000),
     maxQueuedBytes: size('Maximum size of these messages.', 32),
     whenQueueFull: z
-      .enum(['refuse', 'dropOldest'])
+      .enum(['skipAbsent', 'refuse', 'dropOldest'])
       .meta({
-        description: '`refuse` tells the publisher, so that no acknowledged message is lost. `dropOldest` makes room.',
+        description:
+          '`refuse` tells the publisher, so that no acknowledged message is lost. `skipAbsent` does the same, except that an absent subscriber misses the message. `dropOldest` makes room.',
       })
-      .default('refuse'),
+      .default('skipAbsent'),
     takeover: z
       .enum(['anyUser', 'sameUser'])
       .meta({ description: 'Who may connect with the client id of an existing session.', ...protects })
@@ -131,6 +132,13 @@ export const mqttProxySchema = z.strictObject({
   rules: list(ruleSchema, packetTypes.length, 'Pipelines for packets, at most one for each type.')
     .meta(protects)
     .default([]),
+  whenForbidden: z
+    .enum(['drop', 'disconnect'])
+    .meta({
+      description:
+        'What happens to an MQTT 3 message of QoS 1 or 2 that the Publish pipeline forbids. `drop` acknowledges it. `disconnect` closes the connection instead.',
+    })
+    .default('drop'),
   maxAllowedConnection: integer('Maximum number of clients on each proxy. 0 disables the limit.', 0, most)
     .meta(protects)
     .default(0),

@@ -33,6 +33,8 @@ const storeLimits = z.strictObject({
   maxQueuedMessages: count,
   maxQueuedBytes: count,
   whenQueueFull: z.enum(['refuse', 'dropOldest']),
+  /** Only with `refuse`. */
+  skipsAbsent: z.literal(true).optional().meta({ since: 16 }),
   maxSessionBytes: count,
   maxRetainedMessages: count,
   maxRetainedBytes: count,
@@ -45,6 +47,8 @@ const brokerService = z.strictObject({
   usernameClaim: z.string().min(1).optional().meta({ since: 15, protects: true }),
   /** A client cannot take the id of another user's session. */
   protectsSessions: z.literal(true).optional().meta({ since: 15, protects: true }),
+  /** A forbidden message ends an MQTT 3 connection. Older proxies always do that. */
+  closesOnForbidden: z.literal(true).optional().meta({ since: 16 }),
   /** Clients per proxy. 0 is unlimited. */
   maxConnections: count,
   connectionLimit: rateLimit.optional(),

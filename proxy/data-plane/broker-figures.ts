@@ -9,7 +9,7 @@ type Counts = Readonly<Record<string, number>>;
 
 export interface CountedBroker {
   readonly broker: Pick<Broker, 'counters'>;
-  readonly store: Pick<Store, 'figures' | 'fault'>;
+  readonly store: Pick<Store, 'figures' | 'fault' | 'isStarting'>;
   readonly storeDrops: Counts;
 }
 
@@ -18,6 +18,7 @@ export interface BrokerFigures extends Omit<BrokerCounters, 'dropped'>, StoreFig
   readonly object: string;
   readonly dropped: Counts;
   readonly storeFault: string | undefined;
+  readonly awaitsStore: boolean;
 }
 
 /** How long a drop or a refusal keeps a broker among the degraded states. */
@@ -68,7 +69,14 @@ export class BrokerReader {
 
 function figuresOf(object: string, { broker, store, storeDrops }: CountedBroker): BrokerFigures {
   const dropped = { ...broker.counters.dropped, ...storeDrops };
-  return { ...broker.counters, ...store.figures(), object, dropped, storeFault: store.fault };
+  return {
+    ...broker.counters,
+    ...store.figures(),
+    object,
+    dropped,
+    storeFault: store.fault,
+    awaitsStore: store.isStarting === true,
+  };
 }
 
 function summaryOf(figures: BrokerFigures): string {

@@ -16,6 +16,13 @@ const messages: Readonly<Record<Incident['kind'], string>> = {
   close: 'disconnected an MQTT client',
 };
 
+const fullQueueMessages = {
+  refused:
+    'MQTT messages are refused because the queue of this session is full; end the session, or change the limits in `sessions`',
+  missed:
+    'an absent MQTT subscriber misses messages because the queue of this session is full; end the session, or change the limits in `sessions`',
+} as const;
+
 export class BrokerLog {
   private readonly log: Log;
   private readonly object: string;
@@ -35,12 +42,9 @@ export class BrokerLog {
     this.log.info({ object: this.object, ...texts, address, reason, detail }, messages[kind]);
   }
 
-  fullQueue(clientId: string): void {
-    if (!this.isNew('fullQueue', clientId)) return;
-    this.log.warn(
-      { object: this.object, clientId: clientId.slice(0, longestText) },
-      'MQTT messages are refused because the queue of this session is full; end the session, or change the limits in `sessions`',
-    );
+  fullQueue(clientId: string, outcome: keyof typeof fullQueueMessages): void {
+    if (!this.isNew(outcome, clientId)) return;
+    this.log.warn({ object: this.object, clientId: clientId.slice(0, longestText) }, fullQueueMessages[outcome]);
   }
 
   private isNew(reason: string, client: string): boolean {

@@ -62,7 +62,7 @@ export class RunningBroker {
       limits: service.limits,
       onWill: (message, client) => this.broker.publishWill(message, client),
       onDrop: (reason, count) => void (this.storeDrops[reason] += count),
-      onFullQueue: (clientId) => log.fullQueue(clientId),
+      onFullQueue: (clientId, outcome) => log.fullQueue(clientId, outcome),
     });
     this.broker = createBroker({
       store: this.store,
@@ -125,6 +125,7 @@ function settingsOf(service: BrokerService): BrokerSettings {
     anonymous,
     usernameClaim,
     protectsSessions,
+    closesOnForbidden: service.closesOnForbidden === true,
     brokerMode,
     retryIntervalMs,
     ...limits,

@@ -5,6 +5,7 @@ export const defaultBrokerSettings: BrokerSettings = {
   brokerMode: true,
   usernameClaim: undefined,
   protectsSessions: false,
+  closesOnForbidden: false,
   maxConnections: 0,
   connectionLimit: undefined,
   clientPublishLimit: undefined,

@@ -46,6 +46,8 @@ export interface BrokerSettings {
   readonly usernameClaim: string | undefined;
   /** Refuses a client whose id belongs to a session of another user. Otherwise that session ends. */
   readonly protectsSessions: boolean;
+  /** A forbidden message of MQTT 3 ends its connection. Otherwise it is acknowledged and dropped. */
+  readonly closesOnForbidden: boolean;
   /** Connected clients on this proxy. 0 is unlimited. */
   readonly maxConnections: number;
   /** CONNECT packets of all clients. A client over the limit is refused. */
@@ -101,7 +103,8 @@ export interface PublicationProperties {
 
 /**
  * Why a hook refuses a packet. The broker picks the reason code for the packet type and the client's version.
- * MQTT 3 cannot refuse a PUBLISH, so there the connection is closed without an acknowledgement, unless the QoS is 0.
+ * MQTT 3 cannot refuse a PUBLISH. There, a message that is `notAuthorized` is acknowledged and dropped.
+ * The other reasons close the connection without an acknowledgement, unless the QoS is 0.
  */
 export type Refusal = 'badCredentials' | 'notAuthorized' | 'banned' | 'quotaExceeded' | 'invalid' | 'unavailable';
 

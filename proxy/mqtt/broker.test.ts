@@ -35,6 +35,8 @@ it('closes a connection after DISCONNECT only when the store has recorded it', a
   expect(device.closed).toBe(true);
 });
 
+const forbidden = { kind: 'refuse', reason: 'notAuthorized' } as const;
+
 describe('admission', () => {
   it('refuses a client that nothing vouches for, and ignores what it sent after CONNECT', async () => {
     const { broker } = start({ anonymous: false });
@@ -288,7 +290,7 @@ describe('the Publish hook', () => {
     expect(broker.counters.closed.client).toBe(1);
   });
 
-  it('closes an MQTT 3 connection instead of acknowledging a refused message', async () => {
+  it('closes an MQTT 3 connection instead of acknowledging a message that may pass later', async () => {
     const { answers, publish } = slowHook();
     const { broker } = start({}, { publish });
     const device = await subscriber(broker, 0);
@@ -299,6 +301,26 @@ describe('the Publish hook', () => {
     answers[0]?.(undefined);
     expect(await sender.send()).toMatchObject([{ cmd: 'puback', messageId: 1 }]);
     expect([sender.closed, payloads(await device.send())]).toEqual([true, ['1']]);
+  });
+
+  it('acknowledges, drops and counts a forbidden message of MQTT 3', async () => {
+    const verdicts = [forbidden, forbidden];
+    const { broker } = start({}, { publish: () => verdicts.shift() });
+    const device = await subscriber(broker, 0);
+    const sender = await connected(broker, 'sender', 4);
+    const replies = await sender.send(message(1, 1), message(2, 2), { cmd: 'pubrel', messageId: 2 }, message(1, 3));
+    expect(replies.map(({ cmd }) => cmd)).toEqual(['puback', 'pubrec', 'pubcomp', 'puback']);
+    expect([sender.closed, payloads(await device.send()), broker.counters.dropped.refused]).toEqual([false, ['3'], 2]);
+  });
+
+  it.each([
+    [{ closesOnForbidden: true }, forbidden],
+    [{}, { kind: 'refuse', reason: 'banned', disconnect: true }],
+    [{}, { kind: 'refuse', reason: 'quotaExceeded' }],
+  ] as const)('closes an MQTT 3 connection with %o after %o', async (settings, verdict) => {
+    const { broker } = start(settings, { publish: () => verdict });
+    const sender = await connected(broker, 'sender', 4);
+    expect([await sender.send(message(1)), sender.closed]).toEqual([[], true]);
   });
 
   it.each([true, false])('sees a repeated QoS 2 message once (brokerMode %s)', async (brokerMode) => {

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import { nothingCut } from '#proxy/exchange/cut.ts';
 import type { AnyUnit, Unit } from '#proxy/contract/units.ts';
+import { DEFAULT_STORE_LIMITS } from '#proxy/mqtt/store/store.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { SeriesTable } from '#proxy/process/series-table.ts';
 import { loadUnits } from '#proxy/sources/disk.ts';
@@ -44,6 +45,7 @@ class World {
   readonly posted: string[] = [];
   readonly verdicts: ApplyResult[] = [];
   addresses: Record<string, string[]> = {};
+  awaitsStore = true;
   onPrepare: (step: PrepareStep) => Promise<void> = () => Promise.resolve();
   /** A unit that ends the thread in one of the two phases. */
   poison: { hash: string; phase: 'prepare' | 'commit' } | null = null;
@@ -106,6 +108,7 @@ class World {
       tickets: () => undefined,
       reopenLog: () => undefined,
       states: () => [],
+      answers: { mqttFigures: () => [{ object: 'iot/a', awaitsStore: this.awaitsStore }] },
       drain: () => Promise.resolve(nothingCut()),
     };
   }
@@ -327,6 +330,45 @@ describe('a listener for which no descriptor is left', () => {
     expect(world.changes[0]?.upserts).toEqual([mockPipeline('a', '1')]);
     world.clock.advance(10_000);
     await expect.poll(() => world.verdicts).toEqual([{ version: '1', rejected: [] }]);
+  });
+});
+
+describe('a broker with a shared store', () => {
+  const waiting = 'waiting for the store of MQTTProxy iot/a';
+  const redis = { host: '192.0.2.1', port: 6379, database: 0, tls: false };
+  const settings = { anonymous: true, brokerMode: true, maxConnections: 0, maxPacketBytes: 128, retryIntervalMs: 0 };
+  const content = { audience: 'default', service: { ...settings, limits: DEFAULT_STORE_LIMITS, pipelines: {}, redis } };
+  const broker: WireUnit = { ...mockPipeline('a', '1'), kind: 'broker', name: 'broker/iot/a', content };
+
+  it('keeps a new proxy unready until the store has answered', async () => {
+    const world = await World.start();
+    await world.apply('1', [broker]);
+    expect(world.runtime.notReady()).toBe(waiting);
+    world.awaitsStore = false;
+    for (let turn = 0; turn < 10; turn++) {
+      world.clock.advance(50);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    expect(world.runtime.notReady()).toBeNull();
+  });
+
+  it('does so for ten seconds at most, also with units from disk', async () => {
+    const first = await World.start(stateDir);
+    await first.apply('1', [broker]);
+    await first.runtime[Symbol.asyncDispose]();
+    const second = await World.start(stateDir);
+    second.clock.advance(9999);
+    await second.apply('1', []);
+    expect(second.runtime.notReady()).toBe(waiting);
+    second.clock.advance(1);
+    expect(second.runtime.notReady()).toBeNull();
+  });
+
+  it('never makes a ready proxy unready', async () => {
+    const world = await World.start();
+    await world.apply('1', []);
+    await world.apply('2', [broker]);
+    expect(world.runtime.notReady()).toBeNull();
   });
 });
 

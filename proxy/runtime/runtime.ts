@@ -6,9 +6,10 @@
 //
 // A listener whose port is in use is retried every ten seconds. The proxy is ready once an operator has sent a change,
 // or once none has responded for five seconds and the units from disk are serving. In the second case a metric marks
-// the proxy as stale.
+// the proxy as stale. A new proxy also waits for its MQTT stores (store-wait.ts).
 
 import path from 'node:path';
+import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { TicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -36,6 +37,7 @@ import { SharedMemory } from '#proxy/threads/shared-memory.ts';
 import type { PrepareStep } from '#proxy/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/threads/threads.ts';
 import { isRejection, readUnit, reject } from '#proxy/data-plane/unit-door.ts';
+import { brokersWithStore, StoreWait } from './store-wait.ts';
 import { acceptedOf, UnitTable } from './unit-table.ts';
 
 export interface RuntimeSettings {
@@ -129,6 +131,7 @@ class MainRuntime implements Runtime {
   private readonly timers = new Map<string, () => void>();
   /** Listeners whose address has been logged. */
   private readonly open = new Set<string>();
+  private readonly stores: StoreWait;
   private journal: Journal | null = null;
   private stateLock: AddressLock | null = null;
   private fromOperator = false;
@@ -162,6 +165,11 @@ class MainRuntime implements Runtime {
       this.pools.namesResolved(names);
     });
     this.threads = kit.threads((index) => this.fullStep(index), this.memory, this.pools);
+    this.stores = new StoreWait({
+      log: kit.log,
+      figures: async () => (await this.threads.ask<BrokerFigures[]>('mqttFigures', null)).flat(),
+      setTimer: (name, ms, run) => this.setTimer(name, ms, run),
+    });
     this.breakers = new Breakers(this.memory.arena);
     this.events = new FilterEvents(kit.series, settings.easegressMetrics === true ? easegressCounters : undefined);
     const { addresses, names, resolver, events, memory } = this;
@@ -181,6 +189,7 @@ class MainRuntime implements Runtime {
         const { rejected } = await this.queue.push({ version, upserts: [...units.values()], removes: [] });
         log.info({ units: units.size, rejected: rejected.length }, 'serving units from disk');
         this.fromDisk = true;
+        this.stores.begin(brokersWithStore(this.units.accepted));
       }
       this.journal = await openJournal({
         dir: stateDir,
@@ -198,6 +207,7 @@ class MainRuntime implements Runtime {
 
   async apply(change: UnitChange): Promise<ApplyResult> {
     const result = await this.queue.push(change);
+    if (!this.fromOperator && this.notReady() !== null) this.stores.begin(brokersWithStore(this.units.accepted));
     this.fromOperator = true;
     return result;
   }
@@ -224,6 +234,8 @@ class MainRuntime implements Runtime {
 
   notReady(): string | null {
     if (this.ending) return 'shutting down';
+    const [broker] = this.stores.awaited;
+    if (broker !== undefined) return `waiting for the store of MQTTProxy ${broker}`;
     if (this.fromOperator) return null;
     if (!this.waitedForOperator) return 'waiting for an operator';
     return this.fromDisk ? null : 'no operator has responded, and there are no units on disk';

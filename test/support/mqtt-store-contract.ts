@@ -2,34 +2,13 @@
 // To show that a message does not arrive, a test publishes a later one and waits for that.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
-import {
-  DEFAULT_STORE_LIMITS,
-  type Message,
-  type OpenRequest,
-  type Store,
-  type StoreLimits,
-  type StoreOptions,
-} from '#proxy/mqtt/store/store.ts';
+import { DEFAULT_STORE_LIMITS, type Message, type Store, type StoreOptions } from '#proxy/mqtt/store/store.ts';
 import { message, StoreClient } from './mqtt-store-client.ts';
+import { absentSubscribers } from './mqtt-store-absent.ts';
+import type { Start } from './mqtt-store-world.ts';
 
 /** Returns an empty store that is ready for calls. */
 type CreateStore = (options: StoreOptions) => Store | Promise<Store>;
-type Start = (limits?: Partial<StoreLimits>) => Promise<World>;
-
-interface World {
-  readonly store: Store;
-  readonly wills: Message[];
-  readonly willOwners: unknown[];
-  readonly drops: Record<string, number>;
-  readonly fullQueues: Set<string>;
-  readonly open: (clientId: string, request?: Partial<OpenRequest>) => Promise<StoreClient>;
-  /** Closes the connection without its will, and waits until the store has noticed. */
-  readonly leave: (client: StoreClient, clientId: string) => Promise<void>;
-  readonly publish: (topic: string, ...texts: string[]) => Promise<void>;
-  /** Lets time pass for the store. */
-  readonly wait: (ms: number) => Promise<void>;
-  readonly now: () => number;
-}
 
 /** For a store that has a clock of its own. */
 interface Time {
@@ -56,7 +35,7 @@ export function describeStore(name: string, create: CreateStore, time: Time = re
         willOwners.push(owner);
       },
       onDrop: (reason, count) => void (drops[reason] = (drops[reason] ?? 0) + count),
-      onFullQueue: (clientId) => void fullQueues.add(clientId),
+      onFullQueue: (clientId, outcome) => void fullQueues.add(`${outcome} ${clientId}`),
     });
     onTestFinished(async () => store[Symbol.asyncDispose]());
     return {
@@ -78,6 +57,7 @@ export function describeStore(name: string, create: CreateStore, time: Time = re
       now: () => time.now(),
     };
   };
+  describe(`${name}: absent subscribers`, () => absentSubscribers(start));
   describe(`${name}: routing`, () => routing(start));
   describe(`${name}: delivery`, () => delivery(start));
   describe(`${name}: sessions`, () => sessions(start));
@@ -454,7 +434,7 @@ function bounds(start: Start): void {
       await store.publish(message('u/2', 'later'));
       await here.gets('later');
       await (await open('away')).gets(large, large);
-      expect([drops, [...fullQueues]]).toEqual([{}, ['away']]);
+      expect([drops, [...fullQueues]]).toEqual([{}, ['refused away']]);
     },
   );
 

@@ -196,20 +196,25 @@ export class Publisher {
       reportRefusal(broker, client, { kind: 'publish', reason, topic: packet.topic });
     }
     if (qos === 2 && (refused || !version5)) this.#unfinished?.delete(packetId);
-    if (qos !== 0 && (version5 || !refused)) {
+    const closes = refused && this.#endsConnection(packet, verdict);
+    if (qos !== 0 && (version5 || !closes)) {
       // A pipeline may have passed the message on, so "no matching subscribers" would mislead.
       const plain = !version5 || (!refused && broker.hooks.publish !== undefined);
       outbox.acknowledge(qos === 1 ? header.puback : header.pubrec, packetId, plain ? code.success : outcome);
     }
-    if (refused && this.#endsConnection(packet, verdict)) connection.close('refused', outcome);
+    if (closes) connection.close('refused', outcome);
   }
 
-  /** MQTT 3 has no negative acknowledgement. Its client keeps the message and sends it again when it reconnects. */
+  /**
+   * MQTT 3 has no negative acknowledgement. After a close, its client sends the message again, before all others. That
+   * saves a message if the refusal may pass, but a forbidden one would block the client for ever (3.3.5 of MQTT 3.1.1).
+   */
   #endsConnection(packet: Publish, verdict: Verdict): boolean {
-    return (
-      (packet.qos !== 0 && this.#link.client.version !== 5) ||
-      (verdict?.kind === 'refuse' && verdict.disconnect === true)
-    );
+    const { broker, client } = this.#link;
+    const refusal = verdict?.kind === 'refuse' ? verdict : undefined;
+    if (refusal?.disconnect === true) return true;
+    if (packet.qos === 0 || client.version === 5) return false;
+    return refusal?.reason !== 'notAuthorized' || broker.settings.closesOnForbidden;
   }
 }
 

@@ -29,7 +29,7 @@ export interface LinkOptions {
   readonly script: string;
   readonly limits: () => StoreLimits;
   readonly onParcel: (parcel: Parcel) => void;
-  readonly onLosses: (losses: Pick<Outcome, 'drops' | 'fullQueue'>) => void;
+  readonly onLosses: (losses: Pick<Outcome, 'drops' | 'fullQueue' | 'missedBy'>) => void;
   readonly onTick: (tick: Results['tick']) => void;
   readonly onEviction: (policy: string) => void;
   readonly onFailure: (error: Error) => void;

@@ -65,6 +65,8 @@ export interface Outcome {
   readonly drops: Partial<Record<DropReason, number>>;
   /** A session whose full queue has refused a message. */
   readonly fullQueue?: string;
+  /** Some of the sessions that have missed a message under `skipsAbsent`. */
+  readonly missedBy?: readonly string[];
   /** An operation has left work for the next `tick`. */
   readonly unfinished: boolean;
 }

@@ -83,6 +83,10 @@ class RedisStore implements Store {
     this.#link = this.#connect();
   }
 
+  get isStarting(): boolean {
+    return this.#member === undefined;
+  }
+
   async open(request: OpenRequest, receiver: Receiver): Promise<Session | OpenRefusal> {
     const { clientId, username, commonName, address, cleanStart, receiveMaximum, will } = request;
     const link = this.#link;
@@ -194,8 +198,9 @@ class RedisStore implements Store {
     this.#options.onWill({ ...message, expiresAt, due }, client);
   }
 
-  #count({ drops, fullQueue }: Pick<Outcome, 'drops' | 'fullQueue'>): void {
-    if (fullQueue !== undefined) this.#options.onFullQueue?.(fullQueue);
+  #count({ drops, fullQueue, missedBy = [] }: Pick<Outcome, 'drops' | 'fullQueue' | 'missedBy'>): void {
+    if (fullQueue !== undefined) this.#options.onFullQueue?.(fullQueue, 'refused');
+    for (const clientId of missedBy) this.#options.onFullQueue?.(clientId, 'missed');
     // The keys are those of `drops`.
     for (const [reason, count] of Object.entries(drops)) this.#options.onDrop(reason as DropReason, count);
   }

@@ -1,8 +1,8 @@
 // The members of a shared subscription in the memory store. They take turns, and the connected ones are kept apart,
 // so that the absent members of a large group cost nothing.
 
-/** How well a member can take a message. */
-export const RANK = { ready: 0, busy: 1, offline: 2, full: 3 } as const;
+/** How well a member can take a message. `missing` is full too, but would lose the message instead of refusing it. */
+export const RANK = { ready: 0, busy: 1, offline: 2, full: 3, missing: 4 } as const;
 
 /** Returns one of `RANK`, or Infinity to rule the member out. */
 export type Rank<Member> = (member: Member) => number;
@@ -53,8 +53,8 @@ export class Group<Member> {
     }
     const other = best(this.#nextInTurn(), rank, RANK.offline);
     // The search has gone all the way round, and full members take turns too.
-    if (other.rank === RANK.full && this.size <= MAX_TRIED) this.#turn++;
-    return other.member ?? connected.member;
+    if (other.rank >= RANK.full && this.size <= MAX_TRIED) this.#turn++;
+    return other.rank <= connected.rank ? other.member : connected.member;
   }
 
   *#nextInTurn(): Generator<Member> {

@@ -20,8 +20,9 @@ export const ENTRY_BYTES = 100;
 /**
  * The part of `maxSessionBytes` up to which each use is admitted. A backlog therefore cannot keep clients from
  * connecting and subscribing, and neither can stop the messages of subscribers that keep up.
+ * With `skipsAbsent`, connected clients have `connectedBacklog`, which absent ones cannot use up.
  */
-const SHARES = { qos0: 0.5, backlog: 0.75, state: 0.875, live: 1 } as const;
+const SHARES = { qos0: 0.5, backlog: 0.75, connectedBacklog: 0.8, state: 0.875, live: 1 } as const;
 
 export class Account {
   limits: StoreLimits;

@@ -62,6 +62,8 @@ export class Outbox {
   #flushing = false;
   /** No waiting message expires before this time. */
   nextExpiry = Infinity;
+  /** It has missed a message under `skipsAbsent`, and has not been empty since. */
+  hasMissed = false;
 
   constructor(scope: OutboxScope) {
     this.#scope = scope;
@@ -94,7 +96,8 @@ export class Outbox {
     if (length > 0 && (length >= maxQueuedMessages * part || this.#bytes + bytes > maxQueuedBytes * part)) return false;
     const keepingUp = this.#receiver !== undefined && this.#bytes < KEEPING_UP_BYTES;
     if (qos === 0) return account.admits(keepingUp ? 'backlog' : 'qos0', bytes + ENTRY_BYTES);
-    return account.admits(keepingUp ? 'live' : 'backlog', bytes + ENTRY_BYTES);
+    const backlog = this.#receiver && account.limits.skipsAbsent && !this.hasMissed ? 'connectedBacklog' : 'backlog';
+    return account.admits(keepingUp ? 'live' : backlog, bytes + ENTRY_BYTES);
   }
 
   /** Sends a message of QoS 0 without keeping it. The outbox must be `idle`. */
@@ -304,6 +307,7 @@ export class Outbox {
 
   #release({ kept }: Entry): void {
     this.#bytes -= kept.bytes;
+    if (this.#bytes === 0) this.hasMissed = false;
     this.#scope.account.release(kept);
   }
 }

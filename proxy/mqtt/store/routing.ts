@@ -51,7 +51,8 @@ export class Routing {
     const bytes = bytesOf(message);
     let kept = message.retain ? keep(message, sequence) : undefined;
     if (kept && !this.retained.fits(kept, account.limits)) return 'quotaExceeded';
-    const targets = this.subscriptions.match(message.topic, publisher, (member) => rank(member, message, bytes));
+    const targets = this.subscriptions.match(message.topic, publisher, (member) => this.#rank(member, message, bytes));
+    const result = targets.length > 0 ? 'accepted' : 'noSubscribers';
     const slow = message.qos > 0 ? this.#admit(targets, message, bytes) : undefined;
     if (slow === 'quotaExceeded') return slow;
     if (kept) this.retained.set(kept);
@@ -66,7 +67,7 @@ export class Routing {
       else onDrop('queueFull', 1);
     }
     if (slow) for (const session of slow) this.#evict(session);
-    return targets.length > 0 ? 'accepted' : 'noSubscribers';
+    return result;
   }
 
   /** A client has left and its session stays. Connected members take over its waiting shared messages. */
@@ -103,28 +104,56 @@ export class Routing {
 
   /** Applies `whenQueueFull`. Removes from `targets` those that lose the message, and returns the sessions to end. */
   #admit(targets: Target[], message: Message, bytes: number): SessionState[] | 'quotaExceeded' | undefined {
-    const { account, onDrop } = this.#scope;
+    const { account, onFullQueue } = this.#scope;
     const full = targets.filter(({ qos, session }) => qos > 0 && !session.outbox.fits(bytes, message.qos));
     if (full.length === 0) return undefined;
-    if (account.limits.whenQueueFull === 'refuse') {
-      const blocked = full.find(({ session }) => session.expirySeconds > 0 || session.outbox.length === 0);
-      if (blocked) this.#scope.onFullQueue?.(blocked.session.client.clientId);
-      if (blocked || !account.admits('live', bytes + ENTRY_BYTES)) return 'quotaExceeded';
-      return full.map(({ session }) => session);
+    if (account.limits.whenQueueFull === 'dropOldest') {
+      this.#exclude(
+        targets,
+        full.filter(({ session }) => !makeRoom(session, message, bytes)),
+      );
+      return undefined;
     }
-    const losers = new Set(full.filter(({ session }) => !makeRoom(session, message, bytes)));
-    if (losers.size === 0) return undefined;
-    onDrop('queueFull', losers.size);
+    const present = full.map(({ session }) => session).filter((session) => !this.#mayMiss(session));
+    const blocked = present.find(({ expirySeconds, outbox }) => expirySeconds > 0 || outbox.length === 0);
+    if (blocked) onFullQueue?.(blocked.client.clientId, 'refused');
+    if (blocked || (present.length > 0 && !account.admits('live', bytes + ENTRY_BYTES))) return 'quotaExceeded';
+    const absent = full.filter(({ session }) => this.#mayMiss(session));
+    for (const { session } of absent) {
+      session.outbox.hasMissed = session.outbox.length > 0;
+      onFullQueue?.(session.client.clientId, 'missed');
+    }
+    this.#exclude(targets, absent);
+    return present;
+  }
+
+  #mayMiss({ connection, outbox }: SessionState): boolean {
+    return this.#scope.account.limits.skipsAbsent === true && (!connection || outbox.hasMissed);
+  }
+
+  #exclude(targets: Target[], losers: readonly Target[]): void {
+    if (losers.length === 0) return;
+    this.#scope.onDrop('queueFull', losers.length);
+    const excluded = new Set(losers);
     let left = 0;
-    for (const target of targets) if (!losers.has(target)) targets[left++] = target;
+    for (const target of targets) if (!excluded.has(target)) targets[left++] = target;
     targets.length = left;
-    return undefined;
+  }
+
+  #rank({ session, qos: granted }: Target, message: Message, bytes: number): number {
+    const { outbox, connection } = session;
+    const qos = lowerQos(message.qos, granted);
+    if (qos === 0 && !connection) return Infinity;
+    if (qos === 0 && outbox.idle) return RANK.ready;
+    if (!outbox.fits(bytes, qos)) return this.#mayMiss(session) ? RANK.missing : RANK.full;
+    if (!connection) return RANK.offline;
+    return outbox.idle && outbox.hasQuota ? RANK.ready : RANK.busy;
   }
 
   #successor({ message, bytes }: Kept, share: string | undefined, worst: number): Target | undefined {
     if (share === undefined) return undefined;
     return this.subscriptions.member(share, (member) => {
-      const itsRank = rank(member, message, bytes);
+      const itsRank = this.#rank(member, message, bytes);
       return itsRank > worst ? Infinity : itsRank;
     });
   }
@@ -133,16 +162,6 @@ export class Routing {
     if (member.session.ended) this.#scope.onDrop('sessionEnded', 1);
     else member.session.outbox.add(kept, member);
   }
-}
-
-function rank({ session, qos: granted }: Target, message: Message, bytes: number): number {
-  const { outbox, connection } = session;
-  const qos = lowerQos(message.qos, granted);
-  if (qos === 0 && !connection) return Infinity;
-  if (qos === 0 && outbox.idle) return RANK.ready;
-  if (!outbox.fits(bytes, qos)) return RANK.full;
-  if (!connection) return RANK.offline;
-  return outbox.idle && outbox.hasQuota ? RANK.ready : RANK.busy;
 }
 
 /** A QoS 2 message that was sent to one member must not go to another (4.8.2). */

@@ -183,6 +183,8 @@ export interface Store extends AsyncDisposable {
   end(clientId: string): Answer<boolean>;
   /** Why a shared store cannot be reached at present. */
   readonly fault?: string | undefined;
+  /** True until a shared store has answered for the first time. */
+  readonly isStarting?: boolean;
   /** A shared store returns the last figures that it knows. */
   figures(): StoreFigures;
   /** Lower limits discard nothing that is already stored. */
@@ -201,8 +203,8 @@ export interface StoreOptions {
     client: Pick<OpenRequest, 'clientId' | 'username' | 'address'> & Pick<Will, 'commonName'>,
   ) => void;
   readonly onDrop: (reason: DropReason, count: number) => void;
-  /** A message was refused because the queue of this session is full. */
-  readonly onFullQueue?: ((clientId: string) => void) | undefined;
+  /** The queue of this session is full, so a message was refused for all subscribers, or this one has missed it. */
+  readonly onFullQueue?: ((clientId: string, outcome: 'refused' | 'missed') => void) | undefined;
 }
 
 export interface StoreLimits {
@@ -220,6 +222,11 @@ export interface StoreLimits {
    * `dropOldest` makes room. A session that would end with its connection is ended in the first case.
    */
   readonly whenQueueFull: 'refuse' | 'dropOldest';
+  /**
+   * An exception to `refuse`: a session without a connection misses the message instead. After a miss this also holds
+   * until its queue has been empty, so that its return with a full queue does not stop the publishers either.
+   */
+  readonly skipsAbsent?: boolean | undefined;
   /** For the queues, subscriptions and wills of all sessions together. */
   readonly maxSessionBytes: number;
   readonly maxRetainedMessages: number;
@@ -228,6 +235,7 @@ export interface StoreLimits {
 
 const MIB = 1024 * 1024;
 
+/** Without `skipsAbsent`, which the operator adds unless the object states `refuse` or `dropOldest`. */
 export const DEFAULT_STORE_LIMITS: StoreLimits = {
   maxSessions: 100_000,
   maxSessionExpirySeconds: 7 * 24 * 3600,

@@ -13,6 +13,7 @@ import type { Suite, SuiteResult } from '../suite.ts';
 import { install, temporaryFolder } from '../tool.ts';
 import { badPackets } from './bad-packets.ts';
 import { clientRules } from './clients.ts';
+import { forbidden } from './forbidden.ts';
 import { messages } from './messages.ts';
 import { mosquittoClient } from './mosquitto-client.ts';
 import { mosquittoDifferences } from './mosquitto-differences.ts';
@@ -29,6 +30,9 @@ interface Case {
   readonly rule: Rule;
   readonly version: Version;
 }
+
+/** Of each proxy: a broker that allows everything, and one for the rules in forbidden.ts. */
+type Ports = Readonly<Record<'open' | 'guarded', readonly number[]>>;
 
 /** Most rules only wait. */
 const concurrency = 16;
@@ -50,32 +54,50 @@ export const mqttReference: Suite = {
     const [programs = ''] = await install('mosquitto');
     using folder = temporaryFolder();
     await using broker = await startMosquitto(programs, folder.path);
-    return await judge([broker.port], only, (name) => mosquittoDifferences.some((part) => name.includes(part)));
+    using other = temporaryFolder();
+    await using guarded = await startMosquitto(
+      programs,
+      other.path,
+      undefined,
+      'topic readwrite allowed/#\ntopic read #',
+    );
+    return await judge({ open: [broker.port], guarded: [guarded.port] }, only, (name) =>
+      mosquittoDifferences.some((part) => name.includes(part)),
+    );
   },
 };
 
 async function judgeGateway(proxies: number, fields: object, only: string | undefined): Promise<SuiteResult> {
   const port = await reservePort(proxies);
   const spec = { address: '127.0.0.1', port, anonymous: true, brokerMode: true, ...fields };
-  const manifests = { 'broker.yaml': manifest(object('MQTTProxy', 'broker', spec)) };
+  const guardedPort = await reservePort(proxies);
+  const rules = [{ when: { packetType: 'Publish' }, pipeline: 'guard' }];
+  const template = '{{ if hasPrefix "forbidden/" .data.mqtt.topic }}result0{{ end }}';
+  const objects = [
+    object('MQTTProxy', 'broker', spec),
+    object('MQTTProxy', 'guarded', { ...spec, port: guardedPort, rules }),
+    object('Pipeline', 'guard', { filters: [{ name: 'topic', kind: 'ResultBuilder', template }] }),
+  ];
+  const manifests = { 'broker.yaml': manifest(...objects) };
   await using _world = await startWorld({ manifests, via: 'stream', proxies, threads: 1 });
-  const ports = Array.from({ length: proxies }, (_, index) => port + index * portStep);
+  const from = (first: number) => Array.from({ length: proxies }, (_, index) => first + index * portStep);
+  const ports = { open: from(port), guarded: from(guardedPort) };
   // A proxy refuses clients until it has reached its store.
-  for (const each of ports) {
+  for (const each of [...ports.open, ...ports.guarded]) {
     using trial = new Trial([each], 5, 'first');
     await until('the broker admits clients', () => trial.connect().then(Boolean, () => false), 20);
   }
   return await judge(ports, only);
 }
 
-async function judge(ports: readonly number[], only = '', isLeftOut = (_name: string) => false): Promise<SuiteResult> {
+async function judge(ports: Ports, only = '', isLeftOut = (_name: string) => false): Promise<SuiteResult> {
   using stack = new DisposableStack();
   const libraries = {
     npm: () => Promise.resolve(npmClient),
     mosquitto: async () => mosquittoClient((await install('mosquitto')).join('')),
     paho: async () => stack.use(await startPaho((await install('paho')).join(''))),
   };
-  const cases = casesOf('wire', [...sessions, ...messages, ...badPackets]);
+  const cases = casesOf('wire', [...sessions, ...messages, ...badPackets, ...forbidden]);
   for (const [client, start] of Object.entries(libraries)) {
     const isWanted = casesOf(client, clientRules(npmClient)).some(({ name }) => name.includes(only));
     if (isWanted) cases.push(...casesOf(client, clientRules(await start())));
@@ -87,7 +109,7 @@ async function judge(ports: readonly number[], only = '', isLeftOut = (_name: st
   const queue = chosen.entries();
   const work = async (): Promise<void> => {
     for (const [index, { name, rule, version }] of queue) {
-      using trial = new Trial(ports, version, `rule${index}`);
+      using trial = new Trial(forbidden.includes(rule) ? ports.guarded : ports.open, version, `rule${index}`);
       const late = sleep(limitMs, 'it did not end', { ref: false });
       const failure = await Promise.race([rule.check(trial).then(() => '', String), late]);
       if (failure !== '') failures.push(`${name}: ${failure.replaceAll(/\s+/g, ' ').slice(0, 500)}`);

@@ -1,10 +1,22 @@
 // Rules with large volumes. They run last, so that they do not delay the rules that watch a clock.
 
 import { equal } from 'node:assert/strict';
-import { rule5, type Rule } from './rule.ts';
+import { rule311, rule5, type Rule } from './rule.ts';
 import { bytes } from './wire.ts';
 
 export const volume: readonly Rule[] = [
+  rule311('4.1', 'an abandoned session does not stop publishers', async (t) => {
+    const away = await t.resume(false);
+    await away.subscribe(t.name, 1);
+    await away.leave();
+    const [subscriber, publisher] = [await t.connect(), await t.connect()];
+    const large = Buffer.alloc(500_000);
+    for (let n = 0; n < 80; n++) await publisher.publish(t.name, large);
+    await subscriber.subscribe(t.name, 1);
+    await publisher.publish(t.name, large.toString());
+    await subscriber.receive(large.toString());
+    await t.connect({ clientId: t.name });
+  }),
   rule5('3.3.1.3', 'a wildcard subscription gets each of 100,000 retained messages once', async (t) => {
     const [count, batch] = [100_000, 1000];
     const client = await t.connect();

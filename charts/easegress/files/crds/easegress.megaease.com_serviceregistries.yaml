@@ -139,6 +139,12 @@ spec:
                     includeWarning:
                       type: boolean
                       description: Also uses instances with a check in the state `warning`.
+                    maxWatches:
+                      type: integer
+                      description: Services that get a blocking query, and so a connection, of their own. The others share three queries.
+                      format: int32
+                      minimum: 0
+                      maximum: 10000
                     serviceTags:
                       maxItems: 64
                       type: array

@@ -6,7 +6,8 @@ import { NODE_PREFIX } from '../protocol.ts';
 export const groups = /* lua */ `
 -- A group up to this size is read whole. Of a larger one, a message tries at most this many absent members.
 local MAX_TRIED = 32
-local FULL, ABSENT, BUSY, READY = 1, 2, 3, 4
+-- MISSING is full too, but would lose the message instead of refusing it.
+local MISSING, FULL, ABSENT, BUSY, READY = 1, 2, 3, 4, 5
 -- The turn of a large group is a cursor of HSCAN times this, plus a position in its page.
 local PAGE_POSITIONS = 2 ^ 20
 
@@ -24,7 +25,9 @@ end
 
 local function rankOf(session, size)
   spend(1)
-  return session and (isFull(session, size) and FULL or canSend(session) and READY or session.node and BUSY or ABSENT) or 0
+  if not session then return 0 end
+  if isFull(session, size) then return mayMiss(session) and MISSING or FULL end
+  return canSend(session) and READY or session.node and BUSY or ABSENT
 end
 
 local function chooseAmongAll(share, size)
@@ -48,7 +51,7 @@ end
 local isBusy = {}
 
 local function chooseConnected(share, size)
-  local tried, best, bestText, bestRank = {}, nil, nil, FULL
+  local tried, best, bestText, bestRank = {}, nil, nil, MISSING
   while bestRank < (isBusy[share] and BUSY or READY) do
     local id = call('ZRANGE', 'connected:' .. share, #tried, #tried)[1]
     if not id then break end
@@ -62,6 +65,7 @@ local function chooseConnected(share, size)
     end
   end
   if not best then return end
+  if bestRank == FULL then return best, cjson.decode(bestText), true end
   isBusy[share] = bestRank == BUSY
   -- Members that were passed over lose their turn.
   for _, session in ipairs(tried) do
@@ -104,8 +108,10 @@ local function chooseMember(share, size)
   local known = knownMembers['members:' .. share]
   local count = known and #known or call('HLEN', 'members:' .. share)
   if count <= MAX_TRIED or hasOlderProxy() then return chooseAmongAll(share, size) end
-  local session, options = chooseConnected(share, size)
-  if session then return session, options end
-  return chooseAbsent(share, size, count)
+  local session, options, isTooFull = chooseConnected(share, size)
+  if session and not isTooFull then return session, options end
+  local other, itsOptions = chooseAbsent(share, size, count)
+  if session and rankOf(other, size) < FULL then return session, options end
+  return other, itsOptions
 end
 `;

@@ -14,6 +14,7 @@ local function isExpired(entry) return entry.expiresAt and entry.expiresAt <= no
 
 local function charge(session, entry, sign)
   session.count, session.bytes = session.count + sign, session.bytes + sign * entry.size
+  if session.count == 0 then session.hasMissed = nil end
   add('queuedMessages', sign)
   refer(entry.message, sign)
 end
@@ -82,9 +83,15 @@ local function exceedsQueue(session, size)
   return session.count >= limits.maxQueuedMessages or (session.count > 0 and session.bytes + size > limits.maxQueuedBytes)
 end
 
+-- Whether a session with a full queue misses a message instead of refusing it. Older scripts ignore 'hasMissed'.
+local function mayMiss(session)
+  return limits.skipsAbsent and (not session.node or session.hasMissed)
+end
+
 local function isFull(session, size)
+  local share = limits.skipsAbsent and not mayMiss(session) and CONNECTED_BACKLOG_SHARE or BACKLOG_SHARE
   local hasBacklog = not session.node or session.bytes + session.count * ENTRY_BYTES > BACKLOG_BYTES
-  return exceedsQueue(session, size) or (hasBacklog and not hasRoom(size, BACKLOG_SHARE))
+  return exceedsQueue(session, size) or (hasBacklog and not hasRoom(size, share))
 end
 
 -- Removes expired messages from the head of a full queue, and with 'evict' any others. Returns whether there is room.

@@ -12,6 +12,8 @@ import { subscriptions } from './subscriptions.ts';
 
 const operations = /* lua */ `
 local fullQueue
+-- Some of the sessions that have missed a message in this run, for the log.
+local missedBy, MAX_NAMED = {}, 10
 
 -- A client with overlapping subscriptions gets a message once, at the highest of their QoS levels (3.3.4).
 local function targetsOf(message, publisher)
@@ -53,7 +55,7 @@ local function admits(message, targets)
     if target.qos > 0 then
       if makeRoom(target.session, message.size, evict) then
         bytes = bytes + ENTRY_BYTES
-      elseif evict or target.session.expirySeconds == 0 then
+      elseif evict or mayMiss(target.session) or target.session.expirySeconds == 0 then
         target.overflows = true
       else
         fullQueue = target.session.id
@@ -91,7 +93,12 @@ local function publish(message, publisher)
     entry.message, entry.size, entry.expiresAt = id, message.size, message.expiresAt
     if overflows then
       drop('queueFull')
-      if limits.whenQueueFull == 'refuse' then table.insert(overflowing, session) end
+      if mayMiss(session) then
+        session.hasMissed = session.count > 0 or nil
+        if #missedBy < MAX_NAMED then table.insert(missedBy, session.id) end
+      elseif limits.whenQueueFull == 'refuse' then
+        table.insert(overflowing, session)
+      end
     else
       deliver(session, entry)
     end
@@ -200,7 +207,9 @@ local mine = exchangeParcels()
 saveMessages()
 saveIndex()
 saveState()
-table.insert(mine, 1, cjson.encode({ results = results, drops = drops, fullQueue = fullQueue, unfinished = unfinished }))
+table.insert(mine, 1, cjson.encode({
+  results = results, drops = drops, fullQueue = fullQueue, missedBy = missedBy[1] and missedBy, unfinished = unfinished,
+}))
 return mine
 `;
 

@@ -1,0 +1,55 @@
+// Keeps a new proxy unready until its MQTT brokers have reached their shared stores, so that a rollout does not move
+// clients to a proxy that cannot admit them yet. The wait is limited, because a store that is down must not stop HTTP.
+
+import { brokerContent } from '#proxy/contract/broker-unit.ts';
+import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { UnitTable } from './unit-table.ts';
+
+interface StoreWaitDeps {
+  readonly log: Log;
+  readonly figures: () => Promise<readonly Pick<BrokerFigures, 'object' | 'awaitsStore'>[]>;
+  /** Replaces the timer that has the same name. */
+  readonly setTimer: (name: string, ms: number, run: () => void) => void;
+}
+
+const timeoutMs = 10_000;
+const pollMs = 50;
+
+export class StoreWait {
+  /** `namespace/name` of the MQTTProxies that the proxy still waits for. */
+  awaited: readonly string[] = [];
+  private readonly deps: StoreWaitDeps;
+
+  constructor(deps: StoreWaitDeps) {
+    this.deps = deps;
+  }
+
+  /** A wait that is under way keeps its deadline. */
+  begin(objects: readonly string[]): void {
+    const isUnderWay = this.awaited.length > 0;
+    this.awaited = objects;
+    if (isUnderWay || objects.length === 0) return;
+    this.deps.setTimer('store deadline', timeoutMs, () => {
+      if (this.awaited.length === 0) return;
+      this.deps.log.warn({ objects: this.awaited }, 'cannot reach the MQTT store; the proxy becomes ready without it');
+      this.awaited = [];
+    });
+    void this.check();
+  }
+
+  private async check(): Promise<void> {
+    // A thread that is restarting gives no figures.
+    const figures = await this.deps.figures().catch(() => []);
+    const reached = new Set(figures.filter(({ awaitsStore }) => !awaitsStore).map(({ object }) => object));
+    this.awaited = this.awaited.filter((object) => !reached.has(object));
+    if (this.awaited.length > 0) this.deps.setTimer('store check', pollMs, () => void this.check());
+  }
+}
+
+export function brokersWithStore(units: UnitTable['accepted']): string[] {
+  return [...units.names()].flatMap((name) => {
+    if (!name.startsWith('broker/')) return [];
+    return brokerContent.safeParse(units.get(name)?.content).data?.service?.redis ? name.slice('broker/'.length) : [];
+  });
+}
