@@ -58,7 +58,7 @@ class Session {
       if (own.size >= link.spec.consul.maxWatches) break;
       if (!own.has(service) && fitsInPath(service)) own.set(service, -Infinity);
     }
-    this.shared.want(services.difference(own));
+    this.shared.want(new Set([...services].filter((service) => !own.has(service))));
     this.onOwn?.();
   }
 

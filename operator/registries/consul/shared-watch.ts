@@ -44,7 +44,8 @@ export class SharedWatch {
 
   want(services: ReadonlySet<string>): void {
     for (const service of this.indexes.keys()) if (!services.has(service)) this.indexes.delete(service);
-    for (const service of services.difference(this.indexes)) {
+    for (const service of services) {
+      if (this.indexes.has(service)) continue;
       this.indexes.set(service, 0n);
       this.toRead.add(service);
     }
