@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { buildSync } from 'esbuild';
 import { afterAll, describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
@@ -32,6 +33,17 @@ function watchedKit(): { readonly kit: TestKit; readonly warnings: string[] } {
   kit.warn = (fields) => warnings.push(String(fields['reason']));
   return { kit, warnings };
 }
+
+it.each(['', "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"])(
+  'loads a bundle of CommonJS code, with the banner %j',
+  async (js) => {
+    const contents = `const body = require('path').basename(__dirname);
+      module.exports = { create: () => ({ handle: (ctx) => ctx.respond({ body }) }) };`;
+    const options = { bundle: true, platform: 'node', format: 'esm', banner: { js }, write: false } as const;
+    const bench = await load(buildSync({ ...options, stdin: { contents } }).outputFiles[0]?.text ?? '');
+    expect((await ended(bench.send('/'))).text).toBe(path.basename(folder));
+  },
+);
 
 describe('what a filter sees', () => {
   it('is the request, with names of headers in any case', async () => {

@@ -31,7 +31,7 @@ export async function loadModule({ file, text }: ModuleFile): Promise<unknown> {
   const first = `${pathToFileURL(file).href}${version}${sha256Hex(text).slice(0, 16)}`;
   const failed = failures.get(first) ?? 0;
   const url = failed === 0 ? first : `${first}-${failed}`;
-  texts.set(url, text);
+  texts.set(url, withCommonJsNames(text));
   try {
     const { default: found } = (await import(url)) as { readonly default?: unknown };
     return found;
@@ -41,6 +41,24 @@ export async function loadModule({ file, text }: ModuleFile): Promise<unknown> {
   } finally {
     texts.delete(url);
   }
+}
+
+const commonJsNames = {
+  require: "process.getBuiltinModule('node:module').createRequire(import.meta.url)",
+  __dirname: 'import.meta.dirname',
+  __filename: 'import.meta.filename',
+};
+
+/**
+ * CommonJS packages in a bundle need names that an ES module lacks. Bundlers test for `require`, which is how a bundle is
+ * recognized. The names are declared in the first line of code, so line numbers stay the same.
+ */
+function withCommonJsNames(text: string): string {
+  if (!/\btypeof require\b/.test(text)) return text;
+  const declarations = Object.entries(commonJsNames)
+    .filter(([name]) => !new RegExp(String.raw`\b(?:const|let|var|function)\s+${name}\b`).test(text))
+    .map(([name, value]) => `var ${name} = ${value};`);
+  return text.replace(/^(#!.*\n)?/, `$1${declarations.join('')}`);
 }
 
 function addHooks(): void {
