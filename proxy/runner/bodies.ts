@@ -40,8 +40,10 @@ export class WorkerBodies {
     this.pull(id);
   }
 
-  take(id: number): Body {
-    const body = new WorkerBody(id, this.post, () => this.incoming.delete(id));
+  /** `length`: -1 = unknown. */
+  take(id: number, length: number): Body {
+    if (!Number.isSafeInteger(length) || length < -1) throw new RangeError('the length of a body is invalid');
+    const body = new WorkerBody({ id, length }, this.post, () => this.incoming.delete(id));
     this.incoming.set(id, body);
     return body;
   }
@@ -78,6 +80,8 @@ export class WorkerBodies {
     };
     outgoing.body.start({
       chunk: (chunk) => {
+        // A byte stream refuses empty chunks.
+        if (chunk.length === 0) return;
         const data = new Uint8Array(chunk);
         outgoing.credit -= data.length;
         this.post({ type: 'chunk', id, data }, [data.buffer]);
@@ -89,8 +93,10 @@ export class WorkerBodies {
   }
 }
 
+/** It checks the stated length, because a body of another length would corrupt the next message on its connection. */
 class WorkerBody implements Body {
-  readonly length = -1;
+  readonly length: number;
+  private received = 0;
   private readonly id: number;
   private readonly post: Post;
   private readonly forget: () => void;
@@ -99,8 +105,9 @@ class WorkerBody implements Body {
   private pulling = false;
   private over = false;
 
-  constructor(id: number, post: Post, forget: () => void) {
+  constructor({ id, length }: { readonly id: number; readonly length: number }, post: Post, forget: () => void) {
     this.id = id;
+    this.length = length;
     this.post = post;
     this.forget = forget;
   }
@@ -129,12 +136,15 @@ class WorkerBody implements Body {
 
   chunk(data: Buffer): void {
     this.pulling = false;
+    this.received += data.length;
+    if (this.length !== -1 && this.received > this.length) return this.end('the body is longer than stated');
     if (data.length > 0) this.sink?.chunk(data);
     this.pull();
   }
 
-  /** `error`: `` = the body is complete. */
-  end(error: string): void {
+  /** `reported`: `` = the body is complete. */
+  end(reported: string): void {
+    const error = reported === '' && this.received < this.length ? 'the body is shorter than stated' : reported;
     if (error !== '') {
       this.cancel();
       return this.sink?.error(new ProxyError('Internal', error));

@@ -72,15 +72,17 @@ export class Call {
   message(): CallMessage {
     const { method, target, authority, headers: list } = this.exchange.head;
     const { names, values } = list;
-    let headers = '';
+    const host = authority === '' ? 'localhost' : authority;
+    let headers = `host\n${host}\n`;
     for (let i = 0; i < names.length; i++) {
       const name = names[i] as string;
       if (!sameName(name, revisionField)) headers += `${name}\n${values[i]}\n`;
     }
     const scheme = list.get('x-forwarded-proto') === 'https' ? 'https' : 'http';
-    const url = `${scheme}://${authority === '' ? 'localhost' : authority}${target === '*' ? '/' : target}`;
+    const url = `${scheme}://${host}${target === '*' ? '/' : target}`;
     const body = !this.hasBody ? null : this.body instanceof Buffer ? new Uint8Array(this.body) : true;
-    return { type: 'call', id: this.id, method, url, headers, body, deadline: this.deadline };
+    const length = this.body?.length ?? 0;
+    return { type: 'call', id: this.id, method, url, headers, body, length, deadline: this.deadline };
   }
 
   /** `stream` replaces the body of the answer. */

@@ -1,4 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { functionUnit, startTestRunner, type TestRunner } from '#test/support/runner.ts';
 
@@ -176,6 +178,16 @@ describe('code from another platform', () => {
     } }`;
     await runner.put('worker', worker, { env });
     expect(JSON.parse(await runner.text('worker'))).toEqual(['own', 'GET', env.PLAIN, 'worker', true]);
+  });
+
+  it('can use CommonJS, bundled as the manual says', async () => {
+    const manual = readFileSync(new URL('../../docs/inline-functions.md', import.meta.url), 'utf8');
+    const external = Array.from(manual.matchAll(/--external:'?([^\s']+)/g), ([, name = '']) => name);
+    const contents = `const digest = require('crypto').hash('md5', require('buffer/').Buffer.from('a'));
+      module.exports = () => new Response(require('node:util').format('%s', digest));`;
+    const { outputFiles } = buildSync({ stdin: { contents }, external, bundle: true, format: 'esm', write: false });
+    expect(await runner.put('bundle', outputFiles[0]?.text ?? '')).toBe('');
+    expect(await runner.text('bundle')).toBe(createHash('md5').update('a').digest('hex'));
   });
 
   it('has not failed if it writes a body that nobody reads', async () => {

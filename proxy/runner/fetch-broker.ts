@@ -39,7 +39,7 @@ export class FetchBroker implements Disposable {
 
   send(message: FetchMessage): void {
     const { id, body } = message;
-    const source = body === true ? this.kit.bodies.take(id) : body;
+    const source = body === true ? this.kit.bodies.take(id, message.length) : body;
     try {
       this.follow(message, this.requestOf(message), source);
     } catch (error) {
@@ -57,7 +57,7 @@ export class FetchBroker implements Disposable {
     this.agents.secure.destroy();
   }
 
-  private requestOf({ method, url: text, headers: fields, body }: FetchMessage): ClientRequest {
+  private requestOf({ method, url: text, headers: fields, body, length }: FetchMessage): ClientRequest {
     if (this.open.size >= mostOpen) throw new Error(`${mostOpen} requests are open; read or cancel their responses`);
     const url = new URL(text);
     const isSecure = url.protocol === 'https:';
@@ -69,8 +69,9 @@ export class FetchBroker implements Disposable {
       const name = String(fields[i]).toLowerCase();
       if (!notForwarded.test(name)) headers[name] = String(fields[i + 1]);
     }
-    if (body === true) headers['transfer-encoding'] = 'chunked';
-    else if (body !== null) headers['content-length'] = String(body.length);
+    const bytes = body === true ? length : (body?.length ?? 0);
+    if (bytes === -1) headers['transfer-encoding'] = 'chunked';
+    else if (body !== null || (method !== 'GET' && method !== 'HEAD')) headers['content-length'] = String(bytes);
     return (isSecure ? requestSecurely : requestPlainly)(url, {
       method,
       headers,
@@ -107,7 +108,10 @@ export class FetchBroker implements Disposable {
       if (status > 599) return void request.destroy(new Error(`the status ${status} is invalid`));
       answered = true;
       const empty = method === 'HEAD' || withoutBody.has(status);
-      post({ type: 'fetched', id, answer: { status, statusText, headers, body: empty ? null : true } });
+      // Node's parser refuses a response that has both this header and a transfer coding.
+      const stated = Number(response.headers['content-length']);
+      const length = Number.isSafeInteger(stated) ? stated : -1;
+      post({ type: 'fetched', id, answer: { status, statusText, headers, body: empty ? null : true, length } });
       if (empty) response.resume();
       else bodies.push(id, bodyOf(response));
     });

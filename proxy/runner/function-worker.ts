@@ -244,7 +244,7 @@ export class FunctionWorker implements CallHolder {
     switch (message.type) {
       case 'answer': {
         const { id, answer } = message;
-        this.calls.get(id)?.answer(answer, answer.body === true ? this.bodies.take(id) : null);
+        this.calls.get(id)?.answer(answer, answer.body === true ? this.bodies.take(id, answer.length) : null);
         return message.done ? this.release(id, 'the call has ended') : undefined;
       }
       case 'failed':

@@ -76,6 +76,7 @@ describe('a function', () => {
     async (name) => {
       for (const form of [name, `node:${name}`]) {
         expect(await evaluate(`load('${form}')`)).toContain('failed: cannot import');
+        expect(await evaluate(`require('${form}')`)).toBe('failed: MODULE_NOT_FOUND');
         expect(await evaluate(`typeof process.getBuiltinModule('${form}')`)).toBe('undefined');
       }
     },
@@ -84,6 +85,7 @@ describe('a function', () => {
   it('cannot import a file, or the code of its worker', async () => {
     for (const name of [`file://${token}`, token, './entry.ts', 'runner:entry.ts', 'data:text/javascript,1']) {
       expect(await evaluate(`load('${name}')`)).toContain('failed: cannot import');
+      expect(await evaluate(`require('${name}')`)).toBe('failed: MODULE_NOT_FOUND');
     }
     expect(await evaluate(`fetch('file://${token}')`)).toContain('file: is not supported');
     expect(await runner.put('imports', '\nimport fs from "node:fs"; export default fs')).toMatch(
@@ -91,10 +93,14 @@ describe('a function', () => {
     );
   });
 
+  it('has a `require` without the members that lead to the module loader of Node', async () => {
+    expect(await evaluate('Object.keys(require)')).toEqual([]);
+  });
+
   it('sees only its own environment, and can reach no process or other worker', async () => {
     expect(await evaluate('({ ...process.env })')).toEqual({ OWN: '1' });
     const members = JSON.stringify(['report', 'kill', '_kill', 'binding', 'dlopen', 'execve', '_debugProcess']);
-    for (const object of ['process', "(await load('node:process'))"]) {
+    for (const object of ['process', "(await load('node:process'))", "require('process')"]) {
       const present = `Object.entries({ ...${object} }).filter(([name, value]) => value && ${members}.includes(name))`;
       expect(await evaluate(present)).toEqual([]);
     }

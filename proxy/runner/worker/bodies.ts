@@ -3,7 +3,7 @@
 import type { BodyMessage, Post } from './messages.ts';
 
 interface Incoming {
-  readonly controller: ReadableStreamDefaultController<Uint8Array>;
+  readonly controller: ReadableByteStreamController;
   /** Settles the pull that waits for a chunk. */
   arrived: () => void;
 }
@@ -27,8 +27,9 @@ export class Bodies {
 
   /** Nothing is asked for until the stream is read. */
   read(id: number): ReadableStream<Uint8Array> {
-    return new ReadableStream<Uint8Array>(
+    return new ReadableStream(
       {
+        type: 'bytes',
         start: (controller) => void this.incoming.set(id, { controller, arrived: () => {} }),
         pull: () =>
           new Promise((resolve) => {
@@ -62,10 +63,15 @@ export class Bodies {
     if (message.type === 'cancel') return this.cancel(id);
     const incoming = this.incoming.get(id);
     if (incoming === undefined) return;
-    if (message.type === 'chunk') incoming.controller.enqueue(message.data);
-    else if (message.error === '') incoming.controller.close();
-    else incoming.controller.error(new TypeError(`the body is incomplete: ${message.error}`));
+    const { controller } = incoming;
     if (message.type === 'end') this.incoming.delete(id);
+    if (message.type === 'chunk') controller.enqueue(message.data);
+    else if (message.error !== '') controller.error(new TypeError(`the body is incomplete: ${message.error}`));
+    else {
+      controller.close();
+      // A reader that has brought its own buffer waits for this.
+      controller.byobRequest?.respond(0);
+    }
     incoming.arrived();
   }
 
@@ -102,8 +108,9 @@ export class Bodies {
 const encoder = new TextEncoder();
 
 /** Always a copy. Strings are accepted although the standard does not, because people enqueue them. */
-function bytesOf(chunk: unknown): Uint8Array<ArrayBuffer> {
+export function bytesOf(chunk: unknown): Uint8Array<ArrayBuffer> {
   if (typeof chunk === 'string') return encoder.encode(chunk);
-  if (chunk instanceof Uint8Array) return new Uint8Array(chunk);
-  throw new TypeError('a chunk of a body must be a Uint8Array or a string');
+  if (ArrayBuffer.isView(chunk)) return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength).slice();
+  if (chunk instanceof ArrayBuffer) return new Uint8Array(chunk.slice(0));
+  throw new TypeError('a chunk of a body must be bytes or a string');
 }

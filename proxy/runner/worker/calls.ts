@@ -2,11 +2,12 @@
 // `waitUntil` have settled, or when the main thread says that its time is up.
 
 import { unread, type Bodies } from './bodies.ts';
+import { withLength } from './body-lengths.ts';
 import { EventError } from './cloud-events.ts';
 import { callWithEvents } from './event-calls.ts';
 import { cell, type CallMessage, type Post, type WorkerData } from './messages.ts';
 import { LocatedError, type Output } from './output.ts';
-import { incomingRequest, readResponse, type RequestParts } from './web-classes.ts';
+import { incomingRequest, readResponse, type ReadResponse, type RequestParts } from './web-classes.ts';
 
 /** Gets a `Request`, or an event with `invoke: cloudevent`. */
 export type Handler = (input: unknown, context: Context) => unknown;
@@ -47,11 +48,12 @@ export class Calls {
     const request = incomingRequest(call);
     const context = new Context(call, request, data);
     try {
-      call.answer(
-        await (data.invoke === 'http'
-          ? handler(request, context)
-          : callWithEvents(request, (event) => handler(event, context), { data, output: this.kit.output })),
-      );
+      const result = await (data.invoke === 'http'
+        ? handler(request, context)
+        : callWithEvents(request, (event) => handler(event, context), { data, output: this.kit.output }));
+      const response = readResponse(result);
+      if (response === null) call.answerNothing(result);
+      else call.answer(response instanceof Promise ? await response : response);
     } catch (error) {
       call.fail(error);
     }
@@ -78,7 +80,7 @@ class Call implements RequestParts {
   }
 
   stream(): ReadableStream<Uint8Array> {
-    return this.kit.bodies.read(this.message.id);
+    return withLength(this.kit.bodies.read(this.message.id), this.message.length);
   }
 
   /** The first value, without building the request's `Headers`. */
@@ -88,11 +90,8 @@ class Call implements RequestParts {
     return index === -1 ? '' : (fields[index + 1] ?? '');
   }
 
-  answer(result: unknown): void {
+  answer({ answer, stream }: ReadResponse): void {
     const { id } = this.message;
-    const response = readResponse(result);
-    if (response === null) return this.answerNothing(result);
-    const { answer, stream } = response;
     if (this.aborted) {
       // A failed stream has nobody left to tell.
       stream?.cancel(unread).catch(() => {});
@@ -132,7 +131,7 @@ class Call implements RequestParts {
     if (timedOut) this.end();
   }
 
-  private answerNothing(result: unknown): void {
+  answerNothing(result: unknown): void {
     const returned = result === undefined || result === null ? 'nothing' : `a value of type ${typeof result}`;
     this.kit.post({ type: 'failed', id: this.message.id, failure: 'NoResponse', detail: '' });
     const remedy = 'return `new Response(text)` or `Response.json(value)`';
@@ -183,4 +182,7 @@ class Context {
   get waitUntil(): (work: unknown) => void {
     return (work) => this.#call.waitUntil(work);
   }
+
+  /** Code for Cloudflare Workers calls it. A function has no origin server behind it, so an error still answers 500. */
+  passThroughOnException(): void {}
 }

@@ -3,6 +3,7 @@
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { Bodies } from './bodies.ts';
+import { installBodyLengths } from './body-lengths.ts';
 import { Calls, type Handler } from './calls.ts';
 import { Fetches } from './fetches.ts';
 import { cell, type Post, type ToWorker, type WorkerData } from './messages.ts';
@@ -42,6 +43,7 @@ parentPort?.on('message', (message: ToWorker) => {
 process.on('uncaughtException', (error) => output.error(error));
 process.on('unhandledRejection', (error) => output.error(error));
 output.captureConsole();
+installBodyLengths();
 installWebClasses();
 globalThis.fetch = (input, init) => fetches.fetch(input, init);
 // Packages that are bundled for browsers or workers find the globals by this name.

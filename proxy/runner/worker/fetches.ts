@@ -2,6 +2,7 @@
 // applies the connect policy (../fetch-broker.ts). Redirects and content codings follow the Fetch standard.
 
 import type { Bodies } from './bodies.ts';
+import { lengthOf, unknownLength, withLength } from './body-lengths.ts';
 import type { Answer, Post, ToWorker } from './messages.ts';
 import { pairsOf, type RequestInput } from './web-classes.ts';
 
@@ -17,7 +18,7 @@ interface Hop {
 const NodeResponse = Response;
 const nodeFetch = fetch;
 const mostRedirects = 20;
-/** A longer body of another request is passed on as a stream, which a redirect cannot repeat. */
+/** A stream whose `Content-Length` header states up to this is read first, so that a redirect can repeat it. */
 const mostBuffered = 1024 * 1024;
 const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const codings = new Map<string, ConstructorParameters<typeof DecompressionStream>[0]>([
@@ -45,17 +46,19 @@ export class Fetches {
     if (request.url.startsWith('data:')) return nodeFetch(request.url);
     const { method, redirect } = request;
     const headers = new Headers(request.headers);
-    const length = Number(headers.get('content-length') ?? Infinity);
-    const streams = (init?.body ?? null) === null || init?.body instanceof ReadableStream;
-    const buffers = request.body !== null && (!streams || length <= mostBuffered);
+    if (request.cache === 'no-store' || request.cache === 'no-cache') {
+      for (const name of ['cache-control', 'pragma']) if (!headers.has(name)) headers.set(name, 'no-cache');
+    }
+    const isShort = Number(headers.get('content-length') ?? Infinity) <= mostBuffered;
+    // Also an iterable, such as a stream of Node.js, is sent with its length.
+    const isWhole = (init?.body ?? null) !== null && !(init?.body instanceof ReadableStream);
+    const buffers = request.body !== null && (isShort || isWhole || lengthOf(request.body) === 'inMemory');
     const body = buffers ? new Uint8Array(await request.arrayBuffer()) : request.body;
     let hop: Hop = { url: new URL(request.url), method, headers, body };
     for (let followed = 0; ; followed++) {
       const response = await this.send(hop, request);
       const location = redirects.has(response.status) ? response.headers.get('location') : null;
-      if (location === null || redirect === 'manual') {
-        return Object.defineProperties(response, { url: { value: hop.url.href }, redirected: { value: followed > 0 } });
-      }
+      if (location === null || redirect === 'manual') return withUrl(response, hop.url.href, followed > 0);
       await response.body?.cancel();
       if (redirect === 'error') throw failed('unexpected redirect');
       if (followed === mostRedirects) throw failed(`more than ${mostRedirects} redirects`);
@@ -80,8 +83,11 @@ export class Fetches {
     };
     signal.addEventListener('abort', abort, { once: true });
     const streams = body instanceof ReadableStream;
+    const known = lengthOf(body);
+    const length = known === 'inMemory' ? unknownLength : known;
     if (streams) this.bodies.write(id, body, () => {});
-    this.post({ type: 'fetch', id, method, url: url.href, headers: [...headers].flat(), body: streams ? true : body });
+    const fields = [...headers].flat();
+    this.post({ type: 'fetch', id, method, url: url.href, headers: fields, body: streams ? true : body, length });
     const outcome = await promise;
     this.waiting.delete(id);
     if (outcome === null) throw signal.reason;
@@ -89,10 +95,11 @@ export class Fetches {
     return this.responseOf(id, outcome.answer, request);
   }
 
-  private responseOf(id: number, { status, statusText, headers: fields, body }: Answer, request: Request): Response {
+  private responseOf(id: number, answer: Answer, request: Request): Response {
+    const { status, statusText, headers: fields, body, length } = answer;
     const headers = new Headers(pairsOf(fields));
     if (body === null) return new NodeResponse(null, { status, statusText, headers });
-    let stream = this.bodies.read(id);
+    let stream = withLength(this.bodies.read(id), length);
     this.requests.set(stream, request);
     const coding = codings.get(headers.get('content-encoding')?.toLowerCase() ?? '');
     if (coding !== undefined) {
@@ -102,6 +109,16 @@ export class Fetches {
     }
     return new NodeResponse(stream, { status, statusText, headers });
   }
+}
+
+/** Node has no way to construct a response with these members. */
+function withUrl(response: Response, url: string, wasRedirected: boolean): Response {
+  const clone = (): Response => withUrl(NodeResponse.prototype.clone.call(response), url, wasRedirected);
+  return Object.defineProperties(response, {
+    url: { value: url.replace(/#.*/s, '') },
+    redirected: { value: wasRedirected },
+    clone: { value: clone, configurable: true, writable: true },
+  });
 }
 
 function redirected(from: Hop, status: number, location: string): Hop {

@@ -44,6 +44,8 @@ export interface CallMessage {
   /** Names and values in turn, separated by line feeds: one string is posted faster than many. */
   readonly headers: string;
   readonly body: Exclude<Payload, string>;
+  /** Bytes of a body that has to be pulled; -1 = unknown. */
+  readonly length: number;
   /** Milliseconds since 1970. */
   readonly deadline: number;
 }
@@ -54,6 +56,8 @@ export interface Answer {
   /** Names and values in turn. */
   readonly headers: readonly string[];
   readonly body: Payload;
+  /** As for a call. */
+  readonly length: number;
 }
 
 export interface FetchMessage {
@@ -63,6 +67,8 @@ export interface FetchMessage {
   readonly url: string;
   readonly headers: readonly string[];
   readonly body: Exclude<Payload, string>;
+  /** As for a call. */
+  readonly length: number;
 }
 
 /** A text, and the place in the function's source that it comes from; 0 = unknown. */

@@ -3,6 +3,7 @@
 // allowed by a list, so that one which a later Node adds stays out.
 
 import { isBuiltin, registerHooks } from 'node:module';
+import { runInThisContext } from 'node:vm';
 import type { WorkerData } from './messages.ts';
 import { LocatedError, sourceScheme } from './output.ts';
 
@@ -66,6 +67,11 @@ export function restrictGlobals(granted: readonly string[]): void {
 export function loadFunction({ namespace, name, code, granted }: WorkerData): Promise<{ readonly default?: unknown }> {
   const url = `${sourceScheme}${namespace}/${name}`;
   const allows = allowList(granted);
+  declareRequire((specifier) => {
+    const allowed = allows(specifier);
+    if (allowed === null) throw Object.assign(refusal(specifier, code), { code: 'MODULE_NOT_FOUND' });
+    return process.getBuiltinModule(allowed);
+  });
   registerHooks({
     resolve(specifier) {
       const allowed = specifier === url ? url : allows(specifier);
@@ -78,11 +84,23 @@ export function loadFunction({ namespace, name, code, granted }: WorkerData): Pr
   return import(url) as Promise<{ readonly default?: unknown }>;
 }
 
+/**
+ * Bundlers leave calls of `require` for the built-in modules that CommonJS packages use. This is not Node's function, which
+ * leads to its module loader. It is no member of `globalThis`, where packages look for it to detect Node.js.
+ */
+function declareRequire(require: (specifier: string) => unknown): void {
+  const assign = runInThisContext('let require; (value) => { require = value; }') as (value: unknown) => void;
+  assign(require);
+}
+
 /** The result maps a specifier to its module's URL, or to null. */
 function allowList(granted: readonly string[]): (specifier: string) => string | null {
   // A table without a prototype: the function can replace the methods of Set and Array.
   const table = Object.create(null) as Record<string, string | undefined>;
-  for (const name of [...usualModules, ...granted]) table[name] = table[`node:${name}`] = `node:${name}`;
+  for (const name of [...usualModules, ...granted]) {
+    // With a slash, as in `buffer/`, packages ask for npm's copy of a module.
+    for (const form of [name, `node:${name}`, `${name}/`]) table[form] = `node:${name}`;
+  }
   return (specifier) => table[specifier] ?? null;
 }
 

@@ -2,6 +2,7 @@
 // which costs more than all the rest of a call. These keep their arguments and build Node's object only when something asks
 // for more; every member that they do not define is forwarded to it.
 
+import { lengthOf, unknownLength, withLength } from './body-lengths.ts';
 import type { Answer, CallMessage } from './messages.ts';
 
 const NodeRequest = Request;
@@ -64,7 +65,10 @@ class IncomingRequest {
     if (this.#built === null) {
       const { method, url, body } = this.#parts.message;
       const content = body === true ? this.#parts.stream() : body;
-      this.#built = new NodeRequest(url, { method, body: content, signal: this.signal, duplex: 'half' });
+      // A function that forwards its request passes the server's redirects on to the client.
+      const redirect = 'manual';
+      this.#built = new NodeRequest(url, { method, body: content, signal: this.signal, duplex: 'half', redirect });
+      if (body !== true) withLength(this.#built.body, 'inMemory');
       if (this.#used) void this.#built.arrayBuffer();
     }
     // The function may have changed the headers since.
@@ -77,10 +81,21 @@ class IncomingRequest {
 
 class FunctionRequest extends NodeRequest {
   constructor(input: RequestInput, init?: RequestInit) {
-    // Node demands `duplex` with a stream, other platforms do not.
-    const streams = init?.body instanceof ReadableStream && init.duplex === undefined;
-    super(input instanceof IncomingRequest ? input[built]() : input, streams ? { ...init, duplex: 'half' } : init);
+    const [source, options] = nodeArguments(input instanceof IncomingRequest ? input[built]() : input, init);
+    const length = lengthOf(options?.body ?? (source instanceof NodeRequest ? source.body : null));
+    super(source, options);
+    withLength(this.body, length);
   }
+}
+
+/** Rewrites what Cloudflare Workers accept and Node does not. */
+function nodeArguments(input: RequestInput, init: RequestInit | undefined): [RequestInput, RequestInit | undefined] {
+  if (init?.body instanceof ReadableStream && init.duplex === undefined) return [input, { ...init, duplex: 'half' }];
+  if (!(input instanceof NodeRequest) || init?.body !== null || !/^(GET|HEAD)$/i.test(init.method ?? '')) {
+    return [input, init];
+  }
+  const { url, headers, redirect, signal } = input;
+  return [url, init instanceof NodeRequest ? init : { headers, redirect, signal, ...init }];
 }
 
 const token = /^[\w!#$%&'*+.^`|~-]+$/;
@@ -94,13 +109,14 @@ class FunctionResponse {
   readonly #fields: string[] = [];
   #built: Response | null = null;
 
-  constructor(body: BodyInit = null, init?: ResponseInit) {
+  constructor(stated: BodyInit = null, init?: ResponseInit) {
+    const body = stated === '' && withoutBody.has(init?.status ?? 200) ? null : stated;
     if (typeof body === 'string' || body === null) this.#body = body;
     else if (body instanceof Uint8Array) this.#body = new Uint8Array(body);
     else if (body instanceof ArrayBuffer) this.#body = new Uint8Array(body.slice(0));
     const fields = this.#body === undefined ? null : plainFields(init, body !== null);
     if (fields === null) {
-      this.#built = new NodeResponse(body, init);
+      this.#built = nodeResponse(body, init);
       return;
     }
     this.#status = init?.status ?? 200;
@@ -129,8 +145,11 @@ class FunctionResponse {
   static answerOf(response: object): Answer | null {
     if (!(#body in response) || response.#body === undefined) return null;
     const [body, own] = [response.#body, response.#built];
-    if (own === null) return { status: response.#status, statusText: '', headers: response.#fields, body };
-    return own.bodyUsed || own.body?.locked === true ? null : { ...headOf(own), body };
+    if (own !== null && (own.bodyUsed || own.body?.locked === true)) return null;
+    const head = own === null ? { status: response.#status, statusText: '', headers: response.#fields } : headOf(own);
+    const { status, statusText } = head;
+    const headers = typeof body === 'string' ? withoutCoding(head.headers) : head.headers;
+    return { status, statusText, headers, body, length: unknownLength };
   }
 
   get status(): number {
@@ -138,7 +157,7 @@ class FunctionResponse {
   }
 
   [built](): Response {
-    return (this.#built ??= new NodeResponse(this.#body, { status: this.#status, headers: pairsOf(this.#fields) }));
+    return (this.#built ??= nodeResponse(this.#body, { status: this.#status, headers: pairsOf(this.#fields) }));
   }
 }
 
@@ -146,6 +165,8 @@ export function installWebClasses(): void {
   forward(IncomingRequest.prototype, NodeRequest.prototype);
   forward(FunctionResponse.prototype, NodeResponse.prototype);
   Object.setPrototypeOf(FunctionResponse, NodeResponse);
+  Object.defineProperty(IncomingRequest, 'name', { value: 'Request' });
+  Object.defineProperty(Headers.prototype, 'getAll', { value: getAll, configurable: true, writable: true });
   replaceGlobal('Request', FunctionRequest, NodeRequest);
   replaceGlobal('Response', FunctionResponse, NodeResponse);
 }
@@ -155,23 +176,50 @@ export function incomingRequest(parts: RequestParts): Request {
   return new IncomingRequest(parts) as unknown as Request;
 }
 
-/** What a function returned, if it is a response. `stream` is the body that has to be pulled. */
-export function readResponse(
-  result: unknown,
-): { readonly answer: Answer; readonly stream: ReadableStream<unknown> | null } | null {
+export interface ReadResponse {
+  readonly answer: Answer;
+  /** The body that has to be pulled. */
+  readonly stream: ReadableStream<unknown> | null;
+}
+
+/** What a function returned, if it is a response. */
+export function readResponse(result: unknown): ReadResponse | Promise<ReadResponse> | null {
   if (!(result instanceof NodeResponse)) return null;
   const answer = FunctionResponse.answerOf(result);
   if (answer !== null) return { answer, stream: null };
   if (result.type === 'error') return null;
   if (result.bodyUsed) throw new TypeError('the body of the response has been read already; return a clone');
-  return { answer: { ...headOf(result), body: result.body === null ? null : true }, stream: result.body };
+  const head = { ...headOf(result), length: unknownLength };
+  const stream = result.body;
+  if (stream === null) return { answer: { ...head, body: null }, stream };
+  const length = lengthOf(stream);
+  if (length !== 'inMemory') return { answer: { ...head, body: true, length }, stream };
+  return result.arrayBuffer().then((bytes) => ({ answer: { ...head, body: new Uint8Array(bytes) }, stream: null }));
 }
 
 export function pairsOf(fields: readonly string[]): [string, string][] {
   return Array.from({ length: fields.length / 2 }, (_, i) => [fields[2 * i] ?? '', fields[2 * i + 1] ?? '']);
 }
 
-function headOf({ status, statusText, headers }: Response): Omit<Answer, 'body'> {
+function nodeResponse(body: BodyInit, init: ResponseInit | undefined): Response {
+  const response = new NodeResponse(body, init);
+  withLength(response.body, lengthOf(body));
+  return response;
+}
+
+/** Text is never compressed. Code for Cloudflare Workers sets the header to ask the platform for compression. */
+function withoutCoding(fields: readonly string[]): readonly string[] {
+  const at = fields.findIndex((text, i) => i % 2 === 0 && text.length === 16 && /^content-encoding$/i.test(text));
+  return at !== -1 && /^(gzip|br)$/.test(fields[at + 1] ?? '') ? fields.toSpliced(at, 2) : fields;
+}
+
+/** What Cloudflare Workers had before `getSetCookie`. */
+function getAll(this: Headers, name: string): string[] {
+  if (name.toLowerCase() !== 'set-cookie') throw new TypeError('`getAll` only accepts Set-Cookie; use `get`');
+  return this.getSetCookie();
+}
+
+function headOf({ status, statusText, headers }: Response): Omit<Answer, 'body' | 'length'> {
   return { status, statusText, headers: [...headers].flat() };
 }
 
