@@ -117,6 +117,11 @@ function hostsOf(stated: readonly string[], at: FieldPath, refuse: Refuse): stri
   return [...new Set(hosts)];
 }
 
+/** Fields of a pool. Knative states the protocol of a revision by the name of its port. */
+export function knativeProtocol(portName: string): { readonly protocol?: 'http2' } {
+  return portName === 'http2' || portName === 'h2c' ? { protocol: 'http2' } : {};
+}
+
 export function hostName(written: string): string {
   return written.toLowerCase().replace(/\.$/, '');
 }

@@ -3,8 +3,9 @@
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { allFunctions, isRunner, runnerAudience } from '#proxy/contract/function-unit.ts';
 import { measureUnit } from '#proxy/contract/hash.ts';
-import { contentFor } from '#proxy/contract/older-units.ts';
+import { contentFor, withoutNewer } from '#proxy/contract/older-units.ts';
 import { unitKinds, unitReferences, type AnyUnit, type UnitKind } from '#proxy/contract/units.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 
 /** A unit with what the views need of it, worked out once. */
 export interface KnownUnit extends CompiledUnit {
@@ -45,11 +46,25 @@ const withoutSubstitutes = 12;
 /** The unit as a proxy gets it that speaks an older protocol: the same one when it uses nothing newer. */
 export function reducedUnit(known: KnownUnit, minor: number): KnownUnit {
   const { kind, name, origins, content } = known.unit;
-  const kept = contentFor(kind, minor < withoutSubstitutes ? (known.substitute ?? content) : content, minor);
+  const usable = minor < withoutSubstitutes ? (known.substitute ?? content) : content;
+  const kept = contentFor(kind, withOlderFilters(usable, minor), minor);
   if (kept === content) return known;
   const { hash, bytes } = measureUnit(kind, name, kept, origins);
   // Nothing but the content differs, and that is still one of the kind.
   return knownUnit({ unit: { ...known.unit, hash, content: kept } as AnyUnit, inputs: known.inputs, bytes });
+}
+
+/** The schema of a pipeline unit does not describe the specs of its filters. */
+function withOlderFilters(content: AnyUnit['content'], minor: number): AnyUnit['content'] {
+  if (!('flow' in content)) return content;
+  const filters = content.filters.map((filter) => {
+    const schema = filterSchemas.get(filter.kind);
+    if (schema === undefined) return filter;
+    // Only optional fields are left out, so it is still a spec.
+    const spec = withoutNewer((schema.expandsTo ?? schema).spec, filter.spec, minor) as typeof filter.spec;
+    return spec === filter.spec ? filter : { ...filter, spec };
+  });
+  return filters.every((filter, index) => filter === content.filters[index]) ? content : { ...content, filters };
 }
 
 export function knownUnit({ unit, inputs, bytes, substitute }: CompiledUnit): KnownUnit {

@@ -167,3 +167,36 @@ describe('a Knative Ingress', () => {
     expect(await podOf('shared.test')).toBe('b');
   });
 });
+
+it("shows the client's address, host and scheme to a function with runtime knative", async () => {
+  const host = `fn.${gateway.namespace.name}.svc.cluster.local`;
+  const to = (name: string, percent: number, more = {}) =>
+    split(name, percent, { appendHeaders: { 'Knative-Serving-Revision': name }, ...more });
+  await gateway.serve(
+    'fn',
+    privateRule(host, { splits: [to('a', 50), to('b', 50, { servicePort: 81 })] }),
+    privateRule(`next-${host}`, { splits: [to('c', 100)] }),
+  );
+  await gateway.namespace.put('FunctionSpec', 'fn', {
+    runtime: 'knative',
+    image: 'one',
+    route: { hosts: ['fn.test'], path: '/' },
+    traffic: [{ latest: true, percent: 100, tag: 'next' }],
+  });
+  await expect.poll(() => statusOf('fn.test')).toBe(200);
+  const stated = ['Knative-Serving-Revision: d', 'K-Original-Host: other.test', 'X-Forwarded-For: 192.0.2.1'];
+  const pods = new Set<string>();
+  await until('both revisions have answered', async () => {
+    const { pod, version, headers } = await gateway.seen('fn.test', { headers: stated });
+    expect(headers).toMatchObject({
+      [pod === 'a' ? 'host' : ':authority']: host,
+      'k-original-host': 'fn.test',
+      'knative-serving-revision': pod,
+      'x-forwarded-for': '127.0.0.1',
+      forwarded: 'for=127.0.0.1;proto=http;host=fn.test',
+    });
+    return pods.add(`${pod} ${version}`).size === 2;
+  });
+  expect([...pods].toSorted()).toEqual(['a 1.1', 'b 2.0']);
+  expect(await podOf('fn.test', { headers: ['Knative-Serving-Tag: next'] })).toBe('c');
+});

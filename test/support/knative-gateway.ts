@@ -3,6 +3,7 @@
 import { ApiError } from '#operator/kubernetes/client.ts';
 import { collectionPath, objectPath } from '#operator/kubernetes/collection.ts';
 import { accessRules, knativeRules } from '#operator/kubernetes/access.ts';
+import { functionRules } from '#operator/kubernetes/function-access.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
 import { ask, get } from './answers.ts';
 import { Gateway } from './cluster-gateway.ts';
@@ -50,6 +51,8 @@ export class KnativeGateway implements AsyncDisposable {
     }));
     const flags = [
       '--knative',
+      '--function-namespaces={namespace}',
+      '--function-runtimes=knative',
       `--fleet-ports=${JSON.stringify(fleet)}`,
       `--ingress-ports=${http},${https}`,
       `--private-port=${inner}`,
@@ -57,7 +60,8 @@ export class KnativeGateway implements AsyncDisposable {
       '--knative-public-host=public.{namespace}.svc.cluster.local',
     ];
     const gateway = await Gateway.create({ limited: true, flags });
-    const rules = [...accessRules.filter(({ scope, feature }) => scope === 'watched' && !feature), ...knativeRules];
+    const usual = accessRules.filter(({ scope, feature }) => scope === 'watched' && !feature);
+    const rules = [...usual, ...knativeRules, ...functionRules];
     await gateway.namespace.grant(
       rules.map(({ group, resources, verbs }) => ({ apiGroups: [group], resources, verbs })),
     );

@@ -10,6 +10,7 @@ import { digest, type Source } from '../emit.ts';
 import type { CellKind, Reader } from '../graph.ts';
 import { find, objects, type Parsed } from '../inputs.ts';
 import type { Place } from '../references.ts';
+import { knativeRevisions } from './knative-revisions.ts';
 import { functionOptions } from './options.ts';
 import { type RevisionClaim, revisionsOf, sharesOf } from './revisions.ts';
 import { canRun } from './runner-units.ts';
@@ -36,7 +37,7 @@ export const functionTargetCell: CellKind<FunctionTarget | null> = {
       function: object.name,
       runner: runtime === 'inline',
       stopped: state === 'stopped',
-      revisions: runtime === 'knative' ? knativeRevisions(object) : ownRevisions(read, object, revisions),
+      revisions: runtime === 'knative' ? knativeRevisions(read, object, unlimited) : ownRevisions(read, object, revisions),
       timeout,
       coldStart,
       retry,
@@ -65,16 +66,6 @@ function ownRevisions(
     const concurrency = spec.concurrency * (isInline ? spec.scale.max || usualMaxWorkers : 1);
     return { ...share, concurrency, pool: exists ? { ...unlimited, service } : unlimited };
   });
-}
-
-/** Knative splits the traffic itself, and gives each tag a host. */
-function knativeRevisions({ namespace, name, spec }: TypedObject<'FunctionSpec'>) {
-  const at = (label: string) => ({
-    name: label,
-    pool: { ...unlimited, servers: [{ url: `http://${label}.${namespace}.${spec.knative.hostSuffix}` }] },
-  });
-  const tags = spec.traffic.flatMap(({ tag }) => tag ?? []);
-  return [{ ...at(name), percent: 100 }, ...tags.map((tag) => ({ ...at(`${tag}-${name}`), percent: 0, tags: [tag] }))];
 }
 
 /** The function that a filter names. */

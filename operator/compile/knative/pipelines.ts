@@ -4,7 +4,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import type { KnativeBackend } from '#operator/knative/routes.ts';
+import { type KnativeBackend, knativeProtocol } from '#operator/knative/routes.ts';
 import { formatPath } from '#operator/resources/finding.ts';
 import type { FilterEntry } from '#operator/resources/pipeline.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
@@ -82,8 +82,7 @@ export class KnativePipelines {
       const message = `${title} has no selector, so with \`tenancy: strict\` its addresses in the cluster are refused; serve Knative from a release with \`tenancy: trusted\``;
       this.diagnostics.push(diagnostic('EndpointSliceUnusable', origin, path, message));
     }
-    const protocol = portName === 'http2' || portName === 'h2c' ? { protocol: 'http2' } : {};
-    return { ...serversOf(target), ...protocol, idleTimeout: '0s' };
+    return { ...serversOf(target), ...knativeProtocol(portName), idleTimeout: '0s' };
   }
 
   private compile(

@@ -84,10 +84,6 @@ describe('a FunctionSpec', () => {
   it.each([
     [{ ...container, invoke: 'cloudevent' }, 'spec.invoke'],
     [{ ...inline, async: { onFailure: { url: 'http://a.io' } } }, 'spec.async.onFailure'],
-    [
-      { ...container, runtime: 'knative', route: { requestAdaptor: { host: 'a.io' } } },
-      'spec.route.requestAdaptor.host',
-    ],
     [{ ...inline, retry: { failures: [500] } }, 'spec.retry.failures'],
     [{ ...cpu, scale: { ...cpu.scale, idleTimeout: '5m' } }, 'spec.scale.idleTimeout'],
   ])('warns about the field without effect in %j', (spec, path) => {

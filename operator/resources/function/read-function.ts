@@ -115,9 +115,6 @@ function* runtimeRules(spec: FunctionFields, { stated }: Around): Generator<Find
   }
   if (image === undefined) yield invalid(['image'], `\`image\` is missing; \`runtime: ${runtime}\` needs one`);
   if (source !== undefined) yield ignored(['source'], why);
-  if (runtime === 'knative' && (spec.route.requestAdaptor?.host ?? '') !== '') {
-    yield ignored(['route', 'requestAdaptor', 'host'], `${why}, because Knative finds the function by its own host`);
-  }
   if (spec.invoke === 'cloudevent' && spec.triggers.length === 0) {
     yield ignored(['invoke'], `${why} and no cron trigger`, 'remove it; the container gets events as they were sent');
   }

@@ -8,7 +8,7 @@ import type { BodyAccount } from '#proxy/exchange/memory-budget.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Gate } from './gate.ts';
-import type { Permit, Revision } from './revision.ts';
+import type { KnativeAddress, Permit, Revision } from './revision.ts';
 
 const failureName = failureHeader.toLowerCase();
 const coldStartName = coldStartHeader.toLowerCase();
@@ -67,7 +67,8 @@ export class Attempt implements UpstreamCallbacks {
   send(): void {
     const { request } = this.invocation;
     if (this.isRunner) request.headers.set(revisionHeader, this.revision.usage.key);
-    this.call = this.upstream.send(request, this);
+    const { knative } = this.revision;
+    this.call = this.upstream.send(knative === null ? request : forKnative(request, knative), this);
   }
 
   cancel(cause: ProxyError): void {
@@ -121,4 +122,12 @@ export class Attempt implements UpstreamCallbacks {
     if (this.permit !== null) this.revision.release(this.permit);
     this.permit = null;
   }
+}
+
+/** Knative's queue-proxy turns `K-Original-Host` back into the `Host` that the container sees. */
+function forKnative(request: UpstreamRequest, { host, headers: added }: KnativeAddress): UpstreamRequest {
+  const headers = request.headers.clone();
+  for (const [name, value] of added) headers.set(name, value);
+  headers.set('K-Original-Host', request.authority);
+  return { ...request, authority: host, headers };
 }

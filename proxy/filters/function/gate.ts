@@ -37,11 +37,10 @@ export class Gate {
   private errors: Map<string, ProxyError> | null = null;
 
   constructor(spec: ExpandedFunction, scope: FilterScope, owner: GateOwner) {
-    const upstreams = spec.revisions.map((_, index) => scope.upstream(`revisions[${index}].pool`));
     const { state } = owner;
-    const made = spec.revisions.map((stated, index) => ({
+    const made = spec.revisions.flatMap(targetsOf).map(({ path, ...stated }) => ({
       ...stated,
-      revision: new Revision(state, { ...stated, upstream: upstreams[index] ?? null }),
+      revision: new Revision(state, { ...stated, upstream: scope.upstream(path) }),
     }));
     const shares = made.flatMap(({ percent, revision }) => Array.from({ length: percent }, () => revision));
     const tags = made.flatMap(({ tags: names, revision }) => names.map((tag) => [tag, revision] as const));
@@ -100,4 +99,18 @@ export class Gate {
       for (const waiter of waiters.toSorted((a, b) => a.waitsSince - b.waitsSince)) waiter.reconsider();
     });
   }
+}
+
+/** Splits of Knative count under the name of what they replace. A tag has only one. */
+function targetsOf({ knative, ...stated }: ExpandedFunction['revisions'][number], index: number) {
+  const at = `revisions[${index}]`;
+  if (knative === undefined) return [{ ...stated, path: `${at}.pool` }];
+  const { host, splits } = knative;
+  if (splits.length === 0) return [{ ...stated, path: `${at}.pool`, knative: { host, headers: [] } }];
+  return splits.map(({ percent, headers }, place) => ({
+    ...stated,
+    percent: stated.percent === 0 ? 0 : percent,
+    path: `${at}.knative.splits[${place}].pool`,
+    knative: { host, headers: Object.entries(headers) },
+  }));
 }

@@ -36,6 +36,14 @@ interface RevisionOwner {
   readonly room: { readonly turns: Turns };
 }
 
+/** How Knative is told which revision a request is for. */
+export interface KnativeAddress {
+  readonly host: string;
+  readonly headers: readonly (readonly [name: string, value: string])[];
+}
+
+type RevisionParts = Pick<Revision, 'name' | 'upstream' | 'concurrency'> & { readonly knative?: KnativeAddress };
+
 const anyServer: Permit = { server: undefined, entry: 0 };
 
 export class Revision {
@@ -43,6 +51,7 @@ export class Revision {
   /** Null stands in for the revisions of a function that has none yet. */
   readonly upstream: Upstream | null;
   readonly concurrency: number;
+  readonly knative: KnativeAddress | null;
   readonly usage: Usage;
   /** In order of arrival. */
   readonly waiters = new Set<Waiter>();
@@ -54,11 +63,12 @@ export class Revision {
   private keyedServers = noServers;
   private keys: readonly InstanceKey[] = [];
 
-  constructor(state: RevisionOwner, parts: Pick<Revision, 'name' | 'upstream' | 'concurrency'>) {
+  constructor(state: RevisionOwner, parts: RevisionParts) {
     this.state = state;
     this.name = parts.name;
     this.upstream = parts.upstream;
     this.concurrency = parts.concurrency;
+    this.knative = parts.knative ?? null;
     this.usage = new Usage(demandKey(state.namespace, parts.name), state.thread.demand);
   }
 

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { defineFilterSchema, type FilterSchema, type PoolUse } from '#proxy/contract/filter-schema.ts';
 import { durationField, durationMs } from '#proxy/primitives/duration.ts';
 import { flag, integer, list, methodList, requiredText, text } from '#proxy/primitives/fields.ts';
+import { headerMap } from '../header-schema.ts';
 import { poolSchema } from '../pool-schema.ts';
 import { asyncSchema, coldStartSchema, functionRetrySchema } from './fields.ts';
 import { functionMetrics } from './metrics.ts';
@@ -19,12 +20,26 @@ const named = z.strictObject({
   function: requiredText('Name of a FunctionSpec in the namespace of the pipeline.', 253),
 });
 
+const split = z.strictObject({
+  name: requiredText('Name of its Service.', 253),
+  percent: integer('Its share of the requests for the host.', 1, 100),
+  headers: headerMap('Request headers to set.'),
+  pool: poolSchema,
+});
+
 const revision = z.strictObject({
   name: requiredText('Name of the revision.', 253),
   percent: integer('Its share of the requests without a tag.', 0, 100),
   tags: list(text('A tag.', 63), 64, 'Tags that select it.').default([]),
   concurrency: integer('Requests that an instance has at a time; 0 = no limit.', 0, 1_000_000_000).default(0),
   pool: poolSchema,
+  knative: z
+    .strictObject({
+      host: z.string().meta({ description: 'The host by which Knative knows it.' }),
+      splits: list(split, 100, 'Replace `pool` if this gateway is the ingress of Knative.'),
+    })
+    .optional()
+    .meta({ since: 16 }),
 });
 
 const expanded = named.extend({
@@ -55,13 +70,21 @@ export const expandedFunctionSchema = defineFilterSchema({
   ...common,
   spec: expanded,
   metrics: functionMetrics,
-  pools: ({ revisions, timeout, runner }) =>
-    revisions.map(({ name, pool }, index): PoolUse => ({
-      path: `revisions[${index}].pool`,
-      id: name,
-      role: name,
-      pool: { ...pool, timeout: runner ? `${durationMs(timeout) + runnerSlackMs}ms` : timeout },
-    })),
+  pools({ revisions, timeout: stated, runner }) {
+    const timeout = runner ? `${durationMs(stated) + runnerSlackMs}ms` : stated;
+    const use = (at: string, id: string, pool: z.infer<typeof poolSchema>): PoolUse => ({
+      path: `${at}.pool`,
+      id,
+      role: id,
+      pool: { ...pool, timeout },
+    });
+    return revisions.flatMap(({ name, pool, knative }, index) => [
+      use(`revisions[${index}]`, name, pool),
+      ...(knative?.splits ?? []).map((one, place) =>
+        use(`revisions[${index}].knative.splits[${place}]`, `${name}/${one.name}`, one.pool),
+      ),
+    ]);
+  },
 });
 
 export const functionSchema = defineFilterSchema({
