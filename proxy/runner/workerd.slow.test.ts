@@ -51,11 +51,15 @@ const handlers: readonly (readonly [code: string, sent?: Sent])[] = [
   ["get('/echo', { method: 'PUT', body: 'abc', headers: { 'content-length': '1' } })"],
   ["get('/echo', new Request(origin, { method: 'PUT', body: 'abc' }))"],
   ["get('/form', new Request(origin, { method: 'POST', body: form() }))"],
-  ...['POST', 'PUT', 'PATCH', 'patch', 'DELETE', 'OPTIONS'].map((name) => [`get('/echo', { method: '${name}' })`] as const),
+  ...['POST', 'PUT', 'PATCH', 'patch', 'DELETE', 'OPTIONS'].map(
+    (name) => [`get('/echo', { method: '${name}' })`] as const,
+  ),
   ["get('/echo', { method: 'DELETE', body: 'a' })"],
   ...['1', '3'].map(
     (length) =>
-      [`get('/echo', { method: 'PUT', body: stream('ab').pipeThrough(new FixedLengthStream(${length})) }).then(() => 'sent', () => 'failed')`] as const,
+      [
+        `get('/echo', { method: 'PUT', body: stream('ab').pipeThrough(new FixedLengthStream(${length})) }).then(() => 'sent', () => 'failed')`,
+      ] as const,
   ),
 
   // Forwarding
@@ -68,8 +72,7 @@ const handlers: readonly (readonly [code: string, sent?: Sent])[] = [
       "get('/echo', { method: request.method, body: request.body?.tee()[0] })",
       "fetch(new Request(origin + '/login', request))",
       'new Response(request.body)',
-    ]
-      .map((code) => [code, sent] as const),
+    ].map((code) => [code, sent] as const),
   ),
   ["get('/echo', { method: 'PUT', headers: request.headers, body: request.body.pipeThrough(doubled()) })", long],
   ["get('/echo', request)", { headers: { cookie: ['a=1', 'b=2'], 'x-a': ['1', '2'], authorization: 'k' } }],
@@ -107,7 +110,10 @@ const handlers: readonly (readonly [code: string, sent?: Sent])[] = [
 
   // Request
   ["[request.method, new URL(request.url).search, request.body, request.bodyUsed, request.headers.has('host')]"],
-  ["[request.headers.get('content-length'), await request.clone().text(), request.bodyUsed, await request.text(), request.bodyUsed]", short],
+  [
+    "[request.headers.get('content-length'), await request.clone().text(), request.bodyUsed, await request.text(), request.bodyUsed]",
+    short,
+  ],
   ['[await request.text(), await request.text()]', short],
   ['[await request.text(), request.clone()]', short],
   ['request.text()', { method: 'POST' }],
@@ -121,10 +127,12 @@ const handlers: readonly (readonly [code: string, sent?: Sent])[] = [
   ["[await request.text(), await new Request(request, { body: 'other' }).text()]", short],
   ["new Request(request, { method: 'GET', body: null }).method", short],
   ["[new Request(request, { headers: { a: '1' } }), await request.text()][1]", short],
-  ["new (class extends Request { own = 1 })(request).own"],
+  ['new (class extends Request { own = 1 })(request).own'],
   ['[request instanceof Request, request.constructor.name, String(request), request.clone() instanceof Request]'],
 
-  ["Array.fromAsync({ length: 2 }, ((reader) => async () => (await reader.read(new Uint8Array(9))).done)((await get('/chunked')).body.getReader({ mode: 'byob' })))"],
+  [
+    "Array.fromAsync({ length: 2 }, ((reader) => async () => (await reader.read(new Uint8Array(9))).done)((await get('/chunked')).body.getReader({ mode: 'byob' })))",
+  ],
 
   // Response
   ["new Response('hé')", head],
@@ -142,13 +150,17 @@ const handlers: readonly (readonly [code: string, sent?: Sent])[] = [
   ["new Response('a', { headers: { 'x-a': 'a\\nb' } })"],
   ["new Response('plain', { headers: { 'content-encoding': 'gzip' } })"],
   ["Response.json([1], { headers: { 'content-encoding': 'br' } })"],
-  ["new Response(stream('a').pipeThrough(new CompressionStream('gzip')), { headers: { 'content-encoding': 'gzip' }, encodeBody: 'manual' })"],
+  [
+    "new Response(stream('a').pipeThrough(new CompressionStream('gzip')), { headers: { 'content-encoding': 'gzip' }, encodeBody: 'manual' })",
+  ],
   ["Response.json({ a: 1 }, { status: 201, headers: { 'content-type': 'a/b' } })"],
   ["Response.redirect('http://a.test/é', 301)"],
   ["Response.redirect('http://a.test/', 200)"],
   ["[facts(new Response('a')), facts(Response.error())]"],
   ["new Response(form()).formData().then((read) => read.get('a'))"],
-  ["get('/cookies').then(({ headers }) => [headers.getSetCookie(), headers.getAll('set-cookie'), headers.get('set-cookie')])"],
+  [
+    "get('/cookies').then(({ headers }) => [headers.getSetCookie(), headers.getAll('set-cookie'), headers.get('set-cookie')])",
+  ],
   ["(context.passThroughOnException(), context.waitUntil(Promise.resolve()), 'fine')"],
 ];
 
@@ -220,7 +232,10 @@ async function received(port: number, index: number, { method = 'GET', headers, 
   const fields = { ...headers, 'accept-encoding': 'gzip, br', [revisionHeader]: 'shop/app' };
   const request = send(`http://127.0.0.1:${port}/?${index}`, { method, headers: fields, agent: false });
   // A handler need not read the body.
-  request.on('error', () => {}).setHeader('connection', 'keep-alive').end(body);
+  request
+    .on('error', () => {})
+    .setHeader('connection', 'keep-alive')
+    .end(body);
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   const bytes = await buffer(response);
   request.destroy();
