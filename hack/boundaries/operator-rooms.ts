@@ -151,7 +151,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
     packages: ['zod'],
   },
   'operator/publish': {
-    rooms: ['operator/compile/result.ts', 'operator/status/acks.ts', 'proxy/process', ...contract],
+    rooms: ['operator/compile/result.ts', 'operator/status/acks.ts', 'proxy/process', ...filterSchemas, ...contract],
     packages: ['zod'],
   },
   'operator/admission': {

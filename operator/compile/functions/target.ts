@@ -37,7 +37,8 @@ export const functionTargetCell: CellKind<FunctionTarget | null> = {
       function: object.name,
       runner: runtime === 'inline',
       stopped: state === 'stopped',
-      revisions: runtime === 'knative' ? knativeRevisions(read, object, unlimited) : ownRevisions(read, object, revisions),
+      revisions:
+        runtime === 'knative' ? knativeRevisions(read, object, unlimited) : ownRevisions(read, object, revisions),
       timeout,
       coldStart,
       retry,
