@@ -5,16 +5,16 @@
 // An object that comes to another class, or from one, is judged as a new one.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { classNameOf, defaultClassName, hasClass, isOfClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
 import { withoutEffect } from '#operator/resources/finding.ts';
 import { isMisspelt } from '#operator/resources/inspect.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import type { EditJudge } from '#operator/sources/file-table.ts';
-import { aboutReferences } from '#operator/status/conditions.ts';
+import { sortFindings } from './own-findings.ts';
 
 export function editJudge(compiling: CompilerOptions = { portMode: 'files' }): EditJudge {
   const { className = defaultClassName } = compiling;
@@ -45,8 +45,7 @@ export function errorsOf(
     isSlip,
   );
   if (errors.some(isError) || !judgedTogether.has(object.kind)) return errors;
-  const found = compile([object], compiling).diagnostics.get(keyOf(object)) ?? [];
-  return found.filter((one) => isSlip(one) && !aboutReferences.has(one.code));
+  return sortFindings(object, compiling).own.filter(isSlip);
 }
 
 /** Whether the flow fits the filters is known once they are compiled. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { mostRules } from '#operator/resources/http-server.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { createCompiler } from '#operator/compile/compile.ts';
+import { type CompilerOptions, createCompiler } from '#operator/compile/compile.ts';
 import { functionsOfFiles } from '#operator/compile/functions/options.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { objectsFromYaml, rawObject } from '#test/support/objects.ts';
@@ -25,7 +25,9 @@ metadata: { name: theirs }
 spec: { controller: example.com/other }
 `);
 
-function kitOf(objects: readonly RawObject[]): JudgeKit {
+function kitOf(objects: readonly RawObject[], compiler: CompilerOptions = { portMode: 'files' }): JudgeKit {
+  const compiled = createCompiler(compiler);
+  compiled.update(objects.map((object) => ({ type: 'upsert', object })));
   const table = new Map(objects.map((object) => [keyOf(object), object]));
   return {
     find: (key) => table.get(key),
@@ -33,8 +35,8 @@ function kitOf(objects: readonly RawObject[]): JudgeKit {
     ingressClass: 'easegress',
     ingressController: 'megaease.com/ingress-controller',
     classByName: false,
-    compiler: { portMode: 'files' },
-    lostHosts: () => [],
+    compiler,
+    compiled,
     tellsNames: true,
   };
 }
@@ -280,10 +282,8 @@ describe('an object that is too much', () => {
 });
 
 it('hosts of other namespaces are told, to whom names may be told', () => {
-  const compiler = createCompiler({ portMode: 'files', tenancy: 'strict' });
   const old = rawObject('HTTPServer', 'old', { port: 80, rules: [{ host: 'x.test' }] }, { namespace: 'other' });
-  compiler.update([{ type: 'upsert', object: old }]);
-  const kit = { ...kitOf(known), lostHosts: (object: RawObject) => compiler.lostHosts(object) };
+  const kit = kitOf([old], { portMode: 'files', tenancy: 'strict' });
   const object = server({ rules: [{ host: 'b.test' }, { host: 'x.test' }] });
   expect(ask({ object }, kit)).toEqual({
     errors: [],
@@ -292,6 +292,44 @@ it('hosts of other namespaces are told, to whom names may be told', () => {
     ],
   });
   expect(ask({ object }, { ...kit, tellsNames: false })).toEqual({ errors: [], warnings: [] });
+});
+
+describe('an object that depends on others', () => {
+  const stored = objectsFromYaml(`
+{ kind: ServiceMesh, metadata: { name: shop, namespace: team }, spec: { services: [{ name: stock }] } }
+---
+{ kind: ServiceRegistry, metadata: { name: consul, namespace: team }, spec: { consul: { address: 'consul.test:8500' } } }
+`);
+  const proxy = (pool: Spec, more: Spec = {}): Spec =>
+    objectOf('Pipeline', { filters: [{ name: 'proxy', kind: 'Proxy', pools: [pool] }], ...more });
+  const meshed = server({ rules: [{ paths: [{ meshService: 'stock' }] }] });
+
+  it.each([
+    ['no ServiceMesh in namespace team has the service stock', meshed],
+    ['stock is not in the mesh', objectOf('ServiceMesh', { services: [{ name: 'orders', calls: ['stock'] }] })],
+    ['ServiceRegistry team/consul does not exist yet', proxy({ serviceRegistry: 'consul', serviceName: 'a' })],
+  ])('is admitted, and only warned while they are missing: %s', (text, object) => {
+    expect(ask({ object }, kitOf(stored))).toEqual({ errors: [], warnings: [] });
+    expect(ask({ object }, kitOf([]))).toEqual({ errors: [], warnings: [expect.stringContaining(text)] });
+  });
+
+  it('is denied for a mistake of its own, also one that has the name of a missing object', () => {
+    const object = proxy({ service: { name: 'orders', port: 80 } }, { flow: [{ filter: 'orders' }] });
+    expect(ask({ object }).errors.map(({ reason }) => reason)).toEqual(['UnknownFlowFilter']);
+  });
+
+  it('is still told of missing objects when it names too many to compile them', () => {
+    const paths = Array.from({ length: 600 }, (_, index) => ({ path: `/${index}`, backend: `p${index}` }));
+    const { errors, warnings } = ask({ object: server({ rules: [{ paths }] }) });
+    expect([errors, warnings[0]]).toEqual([[], expect.stringContaining('Pipeline team/p0 does not exist yet')]);
+  });
+
+  it('leaves no claim behind', () => {
+    const kit = kitOf(stored);
+    ask({ object: objectOf('ServiceMesh', { services: [{ name: 'orders' }] }) }, kit);
+    const object = server({ rules: [{ paths: [{ meshService: 'orders' }] }] });
+    expect(ask({ object }, kit).warnings).toEqual([expect.stringContaining('no ServiceMesh')]);
+  });
 });
 
 describe('a function', () => {
@@ -319,7 +357,7 @@ describe('a function', () => {
 
   it('is admitted with a warning where functions are not enabled yet', () => {
     const functions = { ...functionsOfFiles, namespaces: [] };
-    const verdict = ask({ object: inline(good) }, { ...kitOf(known), compiler: { portMode: 'files', functions } });
+    const verdict = ask({ object: inline(good) }, kitOf(known, { portMode: 'files', functions }));
     expect(verdict).toEqual({ errors: [], warnings: [expect.stringContaining('`functions.namespaces`')] });
   });
 

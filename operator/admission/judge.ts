@@ -1,14 +1,14 @@
-// Validates an object at admission, reporting the findings that its conditions would show once stored. It only parses
-// the object with the same schemas and looks up its references, so a review costs the same among ten thousand objects
-// as among ten.
+// Validates an object at admission, reporting the findings that its conditions would show once stored. The work is
+// bounded, so a review costs the same among ten thousand objects as among ten.
 //
 // - Our kinds: errors deny, and so do unknown fields, which on an object that is stored are a warning only.
 // - An update is denied by errors that the object did not have before: one that became wrong by an upgrade of ours can
 //   still be edited, scaled, labelled and mended step by step.
-// - The object is validated as if compiled alone. Its references are only looked up, and may be created later.
+// - What depends on other objects never denies, because they may be created or corrected later. It is a warning.
 // - Ingresses, which many controllers share, are never denied: what is wrong with one of ours is a warning.
 
-import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
+import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
+import { objects as objectInput } from '#operator/compile/inputs.ts';
 import { isNginxClass, noNginxClass } from '#operator/nginx/options.ts';
 import { isOfClass } from '#operator/resources/class-name.ts';
 import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
@@ -19,13 +19,12 @@ import { newFindings } from '#operator/resources/new-findings.ts';
 import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readDocument } from '#operator/sources/documents.ts';
-import { aboutReferences } from '#operator/status/conditions.ts';
 import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { jointWarnings } from './joint-warnings.ts';
 import { missingReferences } from './missing-references.ts';
+import { type SortedFindings, sortFindings } from './own-findings.ts';
 import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
 import { sizeFault } from './size.ts';
 import { aboutNginxClass, warningOf } from './warning-text.ts';
@@ -41,8 +40,8 @@ export interface JudgeKit {
   /** That class needs no IngressClass object. */
   readonly classByName: boolean;
   readonly compiler: CompilerOptions;
-  /** Findings about hosts that other namespaces have. */
-  readonly lostHosts: (object: RawObject) => readonly Diagnostic[];
+  /** The compiler that has the stored objects. */
+  readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   /** Whether to report unresolved references. An untrusted caller could use them to learn which objects exist. */
   readonly tellsNames: boolean;
 }
@@ -62,17 +61,17 @@ export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   if (before !== null && known !== null) return admitted;
   if (before !== null && sameMeaning(kind, object, before)) return admitted;
   const read = readObject(request, object);
-  const found = findingsOf(read, kit).filter(({ severity }) => severity !== 'info');
-  if (read.object !== null && hasNginxClass(read.object, kit.compiler.ingress?.nginx)) {
-    return { errors: [], warnings: [...found.map(warningOf), ...missing(read.object, kit)].map(aboutNginxClass) };
+  const found = findingsOf(read, kit);
+  if (kind.kind === 'Ingress') {
+    const warnings = warningsOf(read.object, found, kit);
+    const isNginx = read.object !== null && hasNginxClass(read.object, kit.compiler.ingress?.nginx);
+    return { errors: [], warnings: isNginx ? warnings.map(aboutNginxClass) : warnings };
   }
-  if (kind.kind === 'Ingress') return { errors: [], warnings: [...found.map(warningOf), ...missing(read.object, kit)] };
-  const earlier = before === null ? [] : findingsOf(readObject(request, before), kit);
-  const errors = newFindings(found.filter(denies), earlier.filter(denies));
+  const denying = found.own.filter(denies);
+  const earlier = before === null || denying.length === 0 ? [] : findingsOf(readObject(request, before), kit).own;
   // Errors that an update may keep are still reported, as warnings.
-  const joint = read.object !== null && kit.tellsNames ? jointWarnings(read.object, kit.find, kit.compiler) : [];
-  const warnings = [...found.filter((one) => !errors.includes(one)), ...newFindings(joint, found)];
-  return { errors: errors.map(causeOf), warnings: [...warnings.map(warningOf), ...missing(read.object, kit)] };
+  const errors = newFindings(denying, earlier.filter(denies));
+  return { errors: errors.map(causeOf), warnings: warningsOf(read.object, { ...found, errors }, kit) };
 }
 
 /** The part of the object that is validated: everything except status and the API server's own metadata. */
@@ -127,26 +126,23 @@ function readObject({ name, namespace }: AdmissionRequest, object: Mapping): Rea
   return { object: raw, strays };
 }
 
-/** Findings that depend on other objects, which are not there when one is compiled alone. */
-const aboutOthers: ReadonlySet<DiagnosticCode> = new Set([
-  ...aboutReferences,
-  'SecretPending',
-  'IngressClassNotFound',
-  'HostConflict',
-  'PathConflict',
-]);
+interface Findings extends SortedFindings {
+  /** They are also in `own`. */
+  readonly strays: readonly Diagnostic[];
+  /** Those that deny the object. */
+  readonly errors?: readonly Diagnostic[];
+}
 
 /** Compiled only once it is known to be ours. */
-function findingsOf({ object, strays }: Reading, { find, compiler }: JudgeKit): Diagnostic[] {
-  if (object === null) return [...strays];
+function findingsOf({ object, strays }: Reading, { find, compiler }: JudgeKit): Findings {
+  if (object === null) return { own: strays, dependent: new Map(), strays };
   const named = object.spec['ingressClassName'];
   const ingressClass =
     object.kind === 'Ingress' && typeof named === 'string'
       ? find(keyOf({ kind: 'IngressClass', namespace: '', name: named }))
       : undefined;
-  const { diagnostics } = compile(ingressClass === undefined ? [object] : [ingressClass, object], compiler);
-  const own = (diagnostics.get(keyOf(object)) ?? []).filter(({ code }) => !aboutOthers.has(code));
-  return [...strays, ...own];
+  const { own, dependent } = sortFindings(object, compiler, ingressClass === undefined ? [] : [ingressClass]);
+  return { own: [...strays, ...own], dependent, strays };
 }
 
 function isOurs({ kind }: ResourceKind, object: Mapping, kit: JudgeKit): boolean {
@@ -167,8 +163,13 @@ function legacyClassOf({ metadata }: Mapping): unknown {
   return isMapping(annotations) ? annotations[legacyClassAnnotation] : undefined;
 }
 
-/** Findings that can be fixed elsewhere later: ports and runtimes are configured in the chart. */
-const notYet: ReadonlySet<DiagnosticCode> = new Set(['PortNotExposed', 'UnsupportedRuntime']);
+/** Findings about the gateway's settings, which an administrator can change in the chart later. */
+const notYet: ReadonlySet<DiagnosticCode> = new Set([
+  'PortNotExposed',
+  'UnsupportedRuntime',
+  'ModuleNotAllowed',
+  'HostNotGranted',
+]);
 
 /**
  * An unknown field is a warning on a stored object, so that a rollback breaks nothing. At admission it is denied,
@@ -178,13 +179,20 @@ function denies({ severity, code }: Diagnostic): boolean {
   return (severity === 'error' && !notYet.has(code)) || isIgnoredField(code);
 }
 
-function missing(object: RawObject | null, { find, lostHosts, tellsNames }: JudgeKit): string[] {
-  if (object === null || !tellsNames) return [];
-  return [...lostHosts(object).slice(0, mostHosts).map(warningOf), ...missingReferences(object, find).map(visible)];
-}
+/** About 150 Pipelines. An object that needs more only gets its own findings, its lost hosts and its missing references. */
+const maxPreviewSteps = 500;
 
-/** A longer list of hosts would not be read. */
-const mostHosts = 8;
+function warningsOf(object: RawObject | null, found: Findings, { find, compiled, tellsNames }: JudgeKit): string[] {
+  const { own, dependent, strays, errors = [] } = found;
+  const texts = (all: readonly Diagnostic[]): string[] =>
+    newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
+  if (object === null || !tellsNames) return texts(own);
+  const stored = compiled.preview(object, maxPreviewSteps);
+  // The operator only knows the Secrets and ConfigMaps that are in use. Other absent objects have a gentler message.
+  const absent = [...dependent].flatMap(([one, input]) => (input === objectInput.name ? [one] : []));
+  const all = stored === null ? [...own, ...compiled.lostHosts(object)] : [...strays, ...newFindings(stored, absent)];
+  return [...new Set(texts(all)), ...missingReferences(object, find).map(visible)];
+}
 
 function causeOf({ code, object, path, message }: Diagnostic): Cause {
   const { kind, namespace, name } = object;

@@ -33,7 +33,7 @@ export function missingReferences(object: RawObject, find: Find): string[] {
   return told;
 }
 
-export function references({ kind, spec }: RawObject): Iterable<Reference> {
+function references({ kind, spec }: RawObject): Iterable<Reference> {
   switch (kind) {
     case 'HTTPServer':
       return ofServer(spec);
@@ -86,6 +86,11 @@ function* ofPipeline(spec: unknown, path = 'spec'): Generator<Reference> {
     yield* named(field(filter, 'filterRef'), 'name', { kind: 'Filter', path: `${at}.filterRef.name`, result });
     yield* named(filter, 'function', { kind: 'FunctionSpec', path: `${at}.function`, result });
     for (const [j, pool] of entries(filter, 'pools')) {
+      const registry = field(pool, 'serviceRegistry');
+      if (typeof registry === 'string' && !registry.includes('/')) {
+        const where = `${at}.pools[${j}].serviceRegistry`;
+        yield* named(pool, 'serviceRegistry', { kind: 'ServiceRegistry', path: where, result: 'it adds no servers' });
+      }
       const service = field(pool, 'service');
       // For a Service in another namespace, existence alone is not enough.
       if (typeof field(service, 'namespace') === 'string') continue;

@@ -24,7 +24,7 @@ function start(options: Partial<WebhookOptions> = {}): Promise<Webhook> {
         ingressController: 'x',
         classByName: true,
         compiler: { portMode: 'files' },
-        lostHosts: () => [],
+        compiled: { lostHosts: () => [], preview: () => null },
         tellsNames: proven,
       }),
     proof: () => 'proof',

@@ -64,6 +64,8 @@ export interface Compiler {
   advance(steps: number): boolean;
   /** What an object that is not there yet would not get, because other namespaces have it. */
   lostHosts(object: RawObject): readonly Diagnostic[];
+  /** The findings that an object would have if it were stored now. Null if that takes more than `maxSteps` steps. */
+  preview(object: RawObject, maxSteps: number): readonly Diagnostic[] | null;
   /** By name. */
   units(): ReadonlyMap<string, CompiledUnit>;
   /** By object key; objects without findings are absent. */
@@ -92,6 +94,8 @@ export type CompilerOptions = PortMode & {
   readonly registriesHome?: string;
   /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
   readonly trace?: (step: string) => void;
+  /** Called when a step looks for an object, a claim or a setting that is not there. */
+  readonly onMiss?: (input: string, key: string) => void;
 };
 
 /** Compiles all objects at once, for commands and tests. Returns the delta from an empty state. */
@@ -100,7 +104,7 @@ export function compile(all: readonly RawObject[], options?: CompilerOptions): C
 }
 
 export function createCompiler(options: CompilerOptions = { portMode: 'files' }): Compiler {
-  const graph = new Graph(options.trace);
+  const graph = new Graph(options);
   const known = new Map<string, Known>();
   const groups = new Map<string, Group<unknown>>();
   const outputs = createOutputs();
@@ -145,12 +149,9 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
     for (const claim of changedClaims(before, after)) {
       const id = `${claim.kind.name} ${claim.key}`;
       const group = groups.get(id) ?? new Group();
-      if (claim.value === null) group.delete(claim.member);
-      else group.set(claim.member, claim.value);
+      applyClaim(graph, group, claim);
       if (group.size === 0) groups.delete(id);
       else groups.set(id, group);
-      // Type-safe because claims.ts pairs each kind of claim with its type of value.
-      graph.set(claim.kind, claim.key, group.size === 0 ? null : (group as Group<never>));
       if (claim.output !== null) graph.want(claim.output, claim.key, group.size > 0);
       if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, group.size > 0);
     }
@@ -174,9 +175,49 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
       const { parsed } = read(object, contentOf(object, undefined), options);
       return graph.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
     },
+    preview: (object, maxSteps) => preview(object, { graph, known, groups, options }, maxSteps),
     units: () => outputs.units,
     diagnostics: () => outputs.diagnostics,
   };
+}
+
+interface CompilerState {
+  readonly graph: Graph;
+  readonly known: ReadonlyMap<string, Known>;
+  readonly groups: ReadonlyMap<string, Group<unknown>>;
+  readonly options: CompilerOptions;
+}
+
+/** Runs in a graph of its own on top of the compiler's inputs, so it leaves no trace there. */
+function preview(object: RawObject, state: CompilerState, maxSteps: number): readonly Diagnostic[] | null {
+  let steps = 0;
+  const trace = (): void => {
+    if (++steps > maxSteps) throw new RangeError('too many steps');
+  };
+  const graph = new Graph({ base: state.graph, trace });
+  const key = keyOf(object);
+  const after = read(object, contentOf(object, undefined), state.options);
+  const groups = new Map<string, Group<unknown>>();
+  for (const claim of changedClaims(state.known.get(key), after)) {
+    const id = `${claim.kind.name} ${claim.key}`;
+    const group = groups.get(id) ?? state.groups.get(id)?.copy() ?? new Group();
+    groups.set(id, group);
+    applyClaim(graph, group, claim);
+  }
+  graph.set(objects, key, after.parsed);
+  try {
+    return graph.ask((reader) => reader.get(outputKinds[object.kind] ?? findingsCell, key).diagnostics);
+  } catch (error) {
+    if (steps > maxSteps) return null;
+    throw error;
+  }
+}
+
+function applyClaim(graph: Graph, group: Group<unknown>, { kind, key, member, value }: Claim): void {
+  if (value === null) group.delete(member);
+  else group.set(member, value);
+  // Type-safe because claims.ts pairs each kind of claim with its type of value.
+  graph.set(kind, key, group.size === 0 ? null : (group as Group<never>));
 }
 
 /** The parts of an object that compile uses. */

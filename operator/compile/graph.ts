@@ -55,6 +55,15 @@ interface Cell {
   before: { readonly value: unknown } | null;
 }
 
+interface GraphOptions {
+  /** Called for each step that runs. */
+  readonly trace?: ((step: string) => void) | undefined;
+  /** Called when a step reads an input that is not set. */
+  readonly onMiss?: ((input: string, key: string) => void) | undefined;
+  /** Supplies the inputs that this graph does not set. It is only read. */
+  readonly base?: Graph;
+}
+
 const nothing: readonly Cell[] = [];
 
 export class Graph {
@@ -63,11 +72,10 @@ export class Graph {
   private readonly dirty: Set<Cell>[] = [];
   private readonly changed = new Set<Cell>();
   private orphans = new Set<Cell>();
-  private readonly trace: ((step: string) => void) | undefined;
+  private readonly options: GraphOptions;
 
-  /** `trace` is called for each step that runs. */
-  constructor(trace?: (step: string) => void) {
-    this.trace = trace;
+  constructor(options: GraphOptions = {}) {
+    this.options = options;
   }
 
   /** Sets an input, or removes it if the value is `absent`. Set a group again after changing it in place. */
@@ -147,12 +155,13 @@ export class Graph {
   private run(cell: Cell): void {
     const { kind } = cell;
     if (!('compute' in kind)) return;
-    this.trace?.(`${kind.name} ${cell.key}`);
+    this.options.trace?.(`${kind.name} ${cell.key}`);
     const former = cell.reads;
     const reads = new Reads();
     const link = <T>(target: CellKind<T> | InputKind<T>, key: string, rerun: boolean): unknown => {
       if (target.level >= kind.level) throw new Error(`${kind.name} may not read ${target.name}`);
       const read = this.settled(target, key);
+      if ('absent' in target && read.value === target.absent) this.options.onMiss?.(target.name, key);
       reads.add(read, rerun);
       addReader(read, cell);
       return read.value;
@@ -193,7 +202,7 @@ export class Graph {
     const cell: Cell = {
       kind: kind as CellKind<unknown> | InputKind<unknown>,
       key,
-      value: 'absent' in kind ? kind.absent : undefined,
+      value: 'absent' in kind ? (this.options.base?.find(kind, key)?.value ?? kind.absent) : undefined,
       reads: nothing,
       holds: null,
       readers: null,

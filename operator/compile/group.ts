@@ -30,6 +30,13 @@ export class Group<T> {
     this.values.splice(at, 1);
   }
 
+  copy(): Group<T> {
+    const copy = new Group<T>();
+    copy.keys = [...this.keys];
+    copy.values = [...this.values];
+    return copy;
+  }
+
   first(): { readonly key: string; readonly value: T } | undefined {
     const key = this.keys[0];
     return key === undefined ? undefined : { key, value: this.values[0] as T };

@@ -22,7 +22,7 @@ import type { Store } from '#operator/store/store.ts';
 export interface AdmissionKit {
   readonly store: Store;
   readonly compiling: CompilerOptions;
-  readonly compiled: Pick<Compiler, 'lostHosts'>;
+  readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   readonly authority: Authority;
   /** Null = objects are files. */
   readonly client: ApiClient | null;
@@ -45,8 +45,7 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   const names = [...ofService, ...settings.names, address.host].filter((each) => each !== '');
   const { className: ingressClass, controller: ingressController, classByName } = ingressOptionsOf(settings);
   const find = (key: string): RawObject | undefined => store.get(key);
-  const lostHosts = compiled.lostHosts.bind(compiled);
-  const asked = { find, lostHosts, className, ingressClass, ingressController, classByName, compiler };
+  const asked = { find, compiled, className, ingressClass, ingressController, classByName, compiler };
   const proof = (): string => authority.derive('admission');
   const webhook = run.use(
     await startWebhook({
