@@ -244,6 +244,7 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/console',
       'operator/nginx',
       'operator/purge/messages.ts',
+      'operator/sidecars/instances.ts',
       'operator/tenancy',
       'operator/top',
       'operator/compile',

@@ -46,5 +46,11 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       'none',
       'not listed, with a warning (`easegress_mesh_registry_services`); closed; refused',
     ],
+    [
+      'a registration with that registry',
+      `${registryBounds.bodyBytes / 1024 / 1024} MiB`,
+      'none',
+      'it is acknowledged, but its body is not read',
+    ],
   ];
 }

@@ -87,5 +87,7 @@ function mapTexts<T>(value: T, path: FieldPath, map: (text: string, path: FieldP
   if (typeof value === 'string') return map(value, path) as T;
   if (Array.isArray(value)) return value.map((item: unknown, index) => mapTexts(item, [...path, index], map)) as T;
   if (!isMapping(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, [...path, key], map)])) as T;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key, mapTexts(item, [...path, key], map)]),
+  ) as T;
 }

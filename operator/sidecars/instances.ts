@@ -53,7 +53,7 @@ export class Instances implements Disposable {
   }
 
   take(service: MeshServiceName, report: InstanceReport): void {
-    const name = `${service.name}.${report.ip.replaceAll(':', '-')}.${report.port}`;
+    const name = nameOf(service, report);
     const known = this.services.get(keyOf(service))?.get(name);
     const instance = known ?? (report.state === 'alive' ? this.add(service, name, report) : undefined);
     if (instance === undefined) return;
@@ -136,12 +136,17 @@ export class Instances implements Disposable {
 const plain = { createdAt: '', generation: 0, annotations: {}, location: '', imported: false };
 const reasons = { alive: 'its sidecar is silent', failing: 'its alive probe fails', leaving: 'it is leaving' };
 
-function sliceOf({ service, name, report: { ip, port, labels } }: Instance, ready: boolean): RawObject {
+function nameOf(service: MeshServiceName, { ip, port }: InstanceReport): string {
+  return `${service.name}.${ip.replaceAll(':', '-')}.${port}`;
+}
+
+export function sliceOf({ service, report }: Pick<Instance, 'service' | 'report'>, ready: boolean): RawObject {
+  const { ip, port, labels } = report;
   return {
     ...plain,
     kind: 'EndpointSlice',
     namespace: service.namespace,
-    name,
+    name: nameOf(service, report),
     labels: { ...labels, [serviceNameLabel]: service.name, [announcedInstanceLabel]: 'true' },
     spec: {
       addressType: ip.includes(':') ? 'IPv6' : 'IPv4',

@@ -26,6 +26,8 @@ export interface ExplainedUpstream {
   readonly addresses: readonly string[];
   /** False when no server is available, so the pool responds with 503. */
   readonly usable: boolean;
+  /** Sidecars announce its addresses, and no operator was asked for them. */
+  readonly announced?: true;
 }
 
 export interface ExplainedPipeline {

@@ -57,7 +57,7 @@ export const instanceReport = z.object({
   ip: z.union([z.ipv4(), z.ipv6()]),
   port: z.int().min(1).max(65_535),
   labels: z.record(z.string().max(317), z.string().max(63)).refine((labels) => Object.keys(labels).length <= 64),
-  /** `failing`: the last alive probe failed. `leaving`: the sidecar is shutting down. */
+  /** `failing`: the last alive probe failed. `leaving`: the sidecar is shutting down, or the application has deregistered. */
   state: z.enum(['alive', 'failing', 'leaving']),
   /** Milliseconds between two probes and reports. */
   intervalMs: z.int().min(10).max(600_000),

@@ -12,7 +12,7 @@ import type { HeaderList } from './headers.ts';
 import { type BodyAccount, memoryBudget, overBudget } from './memory-budget.ts';
 import { firstPiece, Pieces } from './pieces.ts';
 
-const maxKept = 64 * 1024;
+export const maxKept = 64 * 1024;
 
 /** Returns `body` itself if it can already be read more than once. */
 export function repeatable(body: Body | RepeatableBody): RepeatableBody {

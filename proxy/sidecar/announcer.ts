@@ -16,6 +16,8 @@ export interface AnnouncerKit {
   readonly port: () => number | null;
   /** False if no operator hears it. */
   readonly send: (report: InstanceReport) => boolean;
+  /** The application has taken itself out of service. */
+  readonly isWithdrawn: () => boolean;
   readonly log: Log;
 }
 
@@ -42,15 +44,20 @@ export class Announcer implements Disposable {
     const port = this.kit.port();
     if (this.isTold || state === null || ip === null || port === null) return;
     const { labels, heartbeat: intervalMs } = this.settings;
-    this.isTold = this.kit.send({ ip, port, labels, state, intervalMs });
+    this.isTold = this.kit.send({ ip, port, labels, state: this.kit.isWithdrawn() ? 'leaving' : state, intervalMs });
+  }
+
+  /** Reports at once, without waiting for the next probe. */
+  changed(): void {
+    this.isTold = false;
+    this.tell();
   }
 
   /** Asks callers to go elsewhere. */
   leave(): void {
     this.stopped.abort();
     this.state = 'leaving';
-    this.isTold = false;
-    this.tell();
+    this.changed();
   }
 
   [Symbol.dispose](): void {
@@ -81,8 +88,7 @@ export class Announcer implements Disposable {
     if (state !== this.state && fault === null) this.kit.log.info({ port }, 'the application is alive');
     else if (state !== this.state) this.kit.log.warn({ port, reason: fault }, 'the application fails its alive probe');
     this.state = state;
-    this.isTold = false;
-    this.tell();
+    this.changed();
   }
 }
 

@@ -19,6 +19,7 @@ import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { withConnect } from './connect.ts';
 import { incomingFailures, outgoingFailures } from './failures.ts';
+import { Registration, unlessWithdrawn, withdrawals } from './registration.ts';
 import { openRegistry } from './registry/open.ts';
 import { byServicePort } from './registry/ports.ts';
 import type { Relayed } from './registry/service-port.ts';
@@ -47,6 +48,8 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const outgoing = sidecarListener(service, 'outgoing');
   const calls = new CallMetrics(service);
   const relayed: Relayed = new Map();
+  const registration = new Registration(service.name);
+  const withdrawn = (): string | null => registration.withdrawal && withdrawals[registration.withdrawal];
   let uncertified = (): string | null => null;
   const proxy = run.use(
     await startProxy(
@@ -57,7 +60,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
         hooks: {
           observer: calls,
           around(listener, next, hosts) {
-            if (listener !== outgoing) return withoutServiceHeader(next);
+            if (listener !== outgoing) return unlessWithdrawn(registration, withoutServiceHeader(next));
             // The port of a service wins over the header, which may come from a client of the application.
             return byServiceHeader(
               byServicePort(
@@ -70,7 +73,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
             listener === outgoing ? outgoingFailures(service, () => uncertified()) : incomingFailures(service),
         },
         sink: (runtime) => sink.before(runtime),
-        notReady: (runtime) => unserved(runtime, settings),
+        notReady: (runtime) => unserved(runtime, settings) ?? withdrawn(),
       },
     ),
   );
@@ -80,7 +83,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
   const notReady = (): string | null => runtime.notReady() ?? unserved(runtime, settings) ?? identity.notReady();
 
-  const registry = run.use(await openRegistry(settings, proxy, relayed));
+  const registry = run.use(await openRegistry(settings, proxy, { relayed, registration }));
   const announcer =
     settings.inPod || settings.port === 0
       ? null
@@ -88,9 +91,16 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
           new Announcer(settings, {
             port: () => ((unserved(runtime, settings) ?? identity.notReady()) === null ? portOf('incoming') : null),
             send: (report) => sink.fleet.report?.(instanceTopic, report) ?? false,
+            isWithdrawn: () => withdrawn() !== null,
             log,
           }),
         );
+  registration.onChange = () => {
+    const reason = withdrawn();
+    if (reason === null) log.info({}, 'the application has registered again, so it gets calls');
+    else log.info({ reason }, 'the application gets no calls until it registers again');
+    announcer?.changed();
+  };
   let wasReady = false;
   const tell = (): void => {
     announcer?.tell();

@@ -1,6 +1,7 @@
 // An application may name the called service in a header instead of the host, as it does with EaseMesh.
 
 import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
+import { readdress } from './redirects.ts';
 
 const serviceHeader = 'x-mesh-rpc-service';
 const hostName = /^[\w.-]{1,253}$/;
@@ -12,7 +13,7 @@ export function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
     const named = head.headers.get(serviceHeader);
     if (named !== undefined) {
       head.headers.delete(serviceHeader);
-      if (named !== '') head.authority = hostName.test(named) ? named.toLowerCase() : 'invalid.invalid';
+      if (named !== '') readdress(exchange, hostName.test(named) ? named.toLowerCase() : 'invalid.invalid');
     }
     next(exchange);
   };

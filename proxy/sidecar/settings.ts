@@ -102,6 +102,7 @@ const proxyFlags = {
   grace: shape.grace,
   deadline: shape.deadline,
   ...tracingFlags.shape,
+  tracingServiceName: z.string().min(1, 'a name').optional().describe('name in traces; default: that of --service'),
   maxSeries: shape.maxSeries,
 };
 
@@ -133,9 +134,13 @@ export function readSidecarSettings(
   if (registryPort !== null && registryPort !== 0 && [0, nacosGrpcOffset].includes(stated.port - registryPort)) {
     throw new SettingsError(`--port ${stated.port} is also a port of --registry; give one of them another port`);
   }
+  const { tracingServiceName = stated.service } = stated;
+  const resource = { 'service.name': tracingServiceName, 'service.namespace': stated.namespace };
   return {
     ...usual,
     ...stated,
+    tracingServiceName,
+    otel: { resource, unused: [], mistakes: [] },
     inPod: KUBERNETES_SERVICE_HOST !== undefined,
     registryPort,
     threads: 0,

@@ -42,6 +42,9 @@ const shortestFilterMs = 1;
 const longestText = 1024;
 /** Collectors refuse a batch that is too large, with the spans of all objects in it. */
 const longestName = 256;
+/** The first group of both is the service of the mesh that is called. */
+const meshRule = /^rule\/mesh\/[^/]+\/([^/]+)\//;
+const meshPool = /^upstream\/ServiceMesh\/[^/]+\/([^/]+)\/(outgoing|incoming)\//;
 const knownMethods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH', 'QUERY']);
 
 /** A client's mistake or disconnection is no failure of the gateway. */
@@ -57,7 +60,9 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   const time = startOf(record);
   // Times in pipelines are on the monotonic clock.
   const epoch = time + record.durationMs - processNow();
-  const route = routeOf(trace.path).slice(0, longestName);
+  const called = meshRule.exec(record.rule)?.[1] ?? '';
+  const route = routeOf(trace.path, called !== '').slice(0, longestName);
+  const title = `${methodName(record.method)} ${called}${called !== '' && /^[^/]/.test(route) ? ' ' : ''}${route}`;
   const spans: RequestSpans = [
     {
       service,
@@ -65,7 +70,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
       spanId: ownId,
       parentId: copied(trace.parentId),
       kind: 'server',
-      name: trace.path?.tracing?.spanName?.slice(0, longestName) ?? `${methodName(record.method)} ${route}`.trimEnd(),
+      name: trace.path?.tracing?.spanName?.slice(0, longestName) ?? title.trimEnd(),
       time,
       durationMs: record.durationMs,
       attributes: requestAttributes(record, route, trace.isSampled),
@@ -100,16 +105,20 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   for (const [index, attempt] of attempts.entries()) {
     const { note, steps, step } = attempt;
     const earlier = attempts.filter((other, at) => at < index && other.steps === steps && other.step === step);
+    const [, peer, side] = meshPool.exec(note.upstream) ?? [];
+    const attributes = attemptAttributes(attempt, earlier.length);
+    if (peer !== undefined && side === 'outgoing') attributes['peer.service'] = peer;
+    const server = side === 'incoming' ? 'application' : (peer ?? note.title);
     spans.push({
       service,
       traceId,
       spanId: attempt.spanId === '' ? newSpanId() : attempt.spanId,
       parentId: filterSpans.get(steps[step]) ?? ownId,
       kind: 'client',
-      name: attempt.spanName === '' ? `${methodName(attempt.method)} ${note.title}` : attempt.spanName,
+      name: attempt.spanName === '' ? `${methodName(attempt.method)} ${server}` : attempt.spanName,
       time: epoch + attempt.endedAt - note.durationMs,
       durationMs: note.durationMs,
-      attributes: attemptAttributes(attempt, earlier.length),
+      attributes,
     });
   }
   return spans;
@@ -122,9 +131,10 @@ function startOf({ time, durationMs }: RequestRecord): number {
 }
 
 /** What the route states, never what the client has sent, so that the number of span names stays small. */
-function routeOf(path: CompiledPath | null): string {
+function routeOf(path: CompiledPath | null, inMesh: boolean): string {
   if (path === null) return '';
-  if (path.exact !== '') return path.exact;
+  // The mesh states a prefix of whole elements as both an exact path and a prefix.
+  if (path.exact !== '' && !(inMesh && path.prefix !== '')) return path.exact;
   return path.prefix === '' && path.regexp !== null ? path.regexp.pattern : `${path.prefix || '/'}*`;
 }
 

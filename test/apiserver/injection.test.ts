@@ -158,6 +158,15 @@ it('leaves Pods without the label, in kube-system or with hostNetwork alone (M3)
   expect(pods.map(({ spec }) => spec.initContainers)).toEqual([undefined, undefined, undefined]);
 });
 
+it('adds a sidecar that fits into the resources of the Pod', async () => {
+  const budget = { cpu: '500m', memory: '256Mi' };
+  const containers = [{ name: 'app', image: 'a', ports: [{ containerPort: 8080 }], resources: { requests: budget } }];
+  for (const resources of [{ limits: budget }, { requests: budget }, { limits: { memory: '1Gi' } }]) {
+    const { spec } = await tryOut(pod('a', 'orders', { resources, containers }));
+    expect(spec).toMatchObject({ resources, initContainers: [{ name: 'easegress-sidecar' }] });
+  }
+});
+
 it('denies a Pod without a port, and names the annotation (M4)', async () => {
   await expect(tryOut(pod('a', 'orders', { containers: [{ name: 'app', image: 'a' }] }))).rejects.toMatchObject({
     status: 400,

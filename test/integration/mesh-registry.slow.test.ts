@@ -36,7 +36,12 @@ let stock: MeshInstance;
 
 beforeAll(async () => {
   mesh = await startMesh(manifests());
-  stock = await mesh.instance('stock', { handler: (request, response) => void request.pipe(response) });
+  stock = await mesh.instance('stock', {
+    handler(request, response) {
+      const location = request.headers['x-location'];
+      request.pipe(location === undefined ? response : response.writeHead(302, { location }));
+    },
+  });
   await mesh.instance('audit', { namespace: 'office' });
   orders = await mesh.instance('orders');
 });
@@ -57,6 +62,17 @@ async function portOf(service: string, instance = orders): Promise<number> {
   if (entry === undefined) throw new Error(`${service} is not listed`);
   return entry.ServicePort;
 }
+
+  function open(instance = orders): ClientHttp2Session {
+    const session = connectHttp2(`http://127.0.0.1:${registryOf(instance) + 1000}`);
+    onTestFinished(() => session.destroy());
+    return session;
+  }
+
+  async function call(session: ClientHttp2Session, type: string, body: object): Promise<Payload | undefined> {
+    const stream = session.request({ ':method': 'POST', ':path': '/Request/request' });
+    return new FrameReader(1e6).push(await buffer(stream.end(encodeFrame({ type, body }))))[0];
+  }
 
 async function hideStock(): Promise<void> {
   onTestFinished(() => mesh.apply(manifests()));
@@ -199,17 +215,6 @@ describe('Consul', () => {
 describe('Nacos', () => {
   const host = async () => ({ ip: '127.0.0.1', port: await portOf('stock'), healthy: true, enabled: true, weight: 1 });
 
-  function open(instance = orders): ClientHttp2Session {
-    const session = connectHttp2(`http://127.0.0.1:${registryOf(instance) + 1000}`);
-    onTestFinished(() => session.destroy());
-    return session;
-  }
-
-  async function call(session: ClientHttp2Session, type: string, body: object): Promise<Payload | undefined> {
-    const stream = session.request({ ':method': 'POST', ':path': '/Request/request' });
-    return new FrameReader(1e6).push(await buffer(stream.end(encodeFrame({ type, body }))))[0];
-  }
-
   it('lists one host over HTTP, and none for an unknown service (M15)', async () => {
     const v1 = '/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP%40%40';
     expect(await read(`${v1}stock`)).toMatchObject({ name: 'DEFAULT_GROUP@@stock', hosts: [await host()] });
@@ -261,6 +266,91 @@ describe('Nacos', () => {
     const session = open(unknown);
     expect((await call(session, 'SubscribeServiceRequest', { serviceName: 'stock' }))?.type).toBe('ErrorResponse');
     session.destroy();
+  });
+});
+
+describe('a redirect of a service to itself', () => {
+  it.each([
+    ['http://stock/new?a=1', 'http://CALLED/new?a=1'],
+    ['http://STOCK:80', 'http://CALLED'],
+    ['http://stock.example/new', 'http://stock.example/new'],
+    ['https://stock/new', 'https://stock/new'],
+    ['/new', '/new'],
+  ])('to %s reaches the caller as %s', async (location, expected) => {
+    const ways = [
+      [await portOf('stock'), {}],
+      [orders.sidecar.portOf('outgoing') ?? 0, { 'x-mesh-rpc-service': 'stock' }],
+    ] as const;
+    for (const [port, named] of ways) {
+      const { headers } = await callPort(port, '/old', { headers: { ...named, 'x-location': location } });
+      expect(headers.location).toBe(expected.replace('CALLED', `127.0.0.1:${port}`));
+    }
+    expect((await orders.call('stock', '/', { headers: { 'x-location': location } })).headers.location).toBe(location);
+  });
+});
+
+describe('an application that takes itself out of service', () => {
+  let second: MeshInstance;
+  beforeAll(async () => void (second = await mesh.instance('stock', { name: 'second' })));
+  afterAll(() => second.stop());
+
+  /** `METHOD PATH BODY`, or `grpc TYPE BODY`. */
+  async function tell(line: string, instance = second): Promise<void> {
+    const [method = '', path = '', body = ''] = line.split(' ');
+    if (method === 'grpc') await call(open(instance), path, JSON.parse(body) as object);
+    else expect((await callPort(registryOf(instance), path, { method, body })).status).toBeLessThan(300);
+  }
+  async function answering(): Promise<string[]> {
+    const answers = [];
+    for (let count = 0; count < 4; count++) answers.push(await orders.call('stock', '/', { method: 'POST', body: 'x' }));
+    return [...new Set(answers.map(({ instance }) => instance))].toSorted();
+  }
+  const announced = (): number => mesh.operator.control.store.list('EndpointSlice').length;
+
+  const eureka = '/eureka/apps/STOCK';
+  const consul = '/v1/agent/service';
+  const nacos = '/nacos/v1/ns/instance';
+  const grpc = (fields: string): string => `grpc InstanceRequest {"serviceName":"stock",${fields}}`;
+
+  it.each([
+    [`DELETE ${eureka}/a`, `PUT ${eureka}/a?status=UP`, `POST ${eureka} {"instance":{"status":"UP"}}`],
+    [`POST ${eureka} {"instance":{"status":"DOWN"}}`, 'POST /eureka/apps/OTHER {}', `PUT ${eureka}/a/status?value=UP`],
+    [`POST ${eureka} <instance><status>DOWN</status></instance>`, `PUT ${eureka}/a/metadata`, `POST ${eureka} <instance/>`],
+    [`PUT ${eureka}/a/status?value=OUT_OF_SERVICE`, `PUT ${eureka}/a?status=UP`, `DELETE ${eureka}/a/status`],
+    [`PUT ${consul}/deregister/a`, 'PUT /v1/agent/check/pass/service:a', `PUT ${consul}/register {"ID":"a","Name":"stock"}`],
+    [`PUT ${consul}/maintenance/a?enable=true`, 'PUT /v1/agent/check/pass/service:a', `PUT ${consul}/maintenance/a?enable=false`],
+    ['PUT /v1/agent/check/fail/service%3Aa', 'PUT /v1/agent/check/pass/service:b', 'PUT /v1/agent/check/pass/service:a'],
+    [`DELETE ${nacos}?serviceName=G@@stock`, `PUT ${nacos}/beat?serviceName=stock`, `POST ${nacos} serviceName=stock`],
+    [`PUT ${nacos} serviceName=stock&enabled=false`, `PUT ${nacos}?serviceName=stock&weight=2`, `PUT ${nacos}?serviceName=stock&enabled=true`],
+    [grpc('"type":"deregisterInstance"'), grpc('"instance":{"enabled":false}'), grpc('"type":"registerInstance"')],
+  ])('gets no call after %s, also after %s, until %s', async (out, idle, back) => {
+    const all = announced();
+    await tell(out);
+    await tell(idle);
+    expect(await answering()).toEqual(['stock']);
+    await expect.poll(announced).toBe(all - 1);
+    await tell(back);
+    await expect.poll(answering).toEqual(['second', 'stock']);
+  });
+
+  it('stays in service when it deregisters something else, or a web page does it', async () => {
+    await tell(`PUT ${consul}/register {"ID":"m","Name":"stock-management"}`);
+    await tell(`PUT ${consul}/register {"ID":"a","Name":"stock"}`);
+    for (const line of [`PUT ${consul}/deregister/m`, 'DELETE /eureka/apps/OTHER/a']) await tell(line);
+    const ofPage = { method: 'POST', headers: { origin: 'http://a.test' }, body: '<status>DOWN</status>' };
+    expect((await callPort(registryOf(second), eureka, ofPage)).status).toBe(403);
+    expect(await answering()).toEqual(['second', 'stock']);
+  });
+
+  it('is not ready, and returns calls even if no operator tells the callers', async () => {
+    await mesh.stopOperator();
+    onTestFinished(() => mesh.startOperator());
+    await tell(`DELETE ${eureka}/a`);
+    expect(await answering()).toEqual(['stock']);
+    expect(await callPort(second.sidecar.admin.port, '/readyz')).toMatchObject({
+      status: 503,
+      body: expect.stringContaining('has deregistered') as string,
+    });
   });
 });
 

@@ -10,6 +10,7 @@ export const annotationPrefix = 'easegress.megaease.com/mesh-';
 
 const texts = z.record(z.string(), z.string());
 const named = z.object({ name: z.string().default('') });
+const amounts = z.record(z.string(), z.unknown()).nullish();
 const containerSchema = named.extend({
   args: z.array(z.string()).nullish(),
   env: z.array(named.extend({ value: z.string().optional() })).nullish(),
@@ -23,6 +24,7 @@ export const podSchema = z.object({
   spec: z.object({
     hostNetwork: z.boolean().default(false),
     os: named.nullish(),
+    resources: z.object({ requests: amounts, limits: amounts }).nullish(),
     containers: z.array(containerSchema).nullish(),
     initContainers: z.array(containerSchema).nullish(),
     volumes: z.array(named).nullish(),
@@ -39,6 +41,8 @@ export interface Wishes {
   readonly port: number;
   /** Valid annotations, without their prefix. */
   readonly stated: Readonly<Partial<Record<keyof typeof annotations, string>>>;
+  /** The resources for which the Pod has a budget that all of its containers share. */
+  readonly shared: readonly string[];
   readonly errors: readonly Cause[];
   readonly warnings: readonly string[];
 }
@@ -49,6 +53,10 @@ const memory = [/^\d+(\.\d+)?[MG]i?$/, 'an amount of memory such as `256Mi`'] as
 
 const annotations = {
   port: [/^[-a-z0-9]+$/, 'the number or name of a port, or `none`'],
+  'application-host': [
+    /^(pod-ip|::1|127(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)){3})$/,
+    '`pod-ip`, or a loopback address such as `127.0.0.1` or `::1`',
+  ],
   class: [/^.+$/, 'the className of a release'],
   'http-proxy': [/^(true|false)$/, '`"true"` or `"false"`'],
   'log-level': [/^(error|warn|info|debug)$/, '`error`, `warn`, `info` or `debug`'],
@@ -78,7 +86,8 @@ export function wishesOf(pod: Pod): Wishes {
   const port = errors.length > 0 ? 0 : applicationPort(pod, stated['port']);
   if (typeof port !== 'number') errors.push(port);
   errors.push(...takenPorts(pod));
-  return { service, port: typeof port === 'number' ? port : 0, stated, errors, warnings };
+  const shared = Object.keys({ ...pod.spec.resources?.requests, ...pod.spec.resources?.limits });
+  return { service, port: typeof port === 'number' ? port : 0, stated, shared, errors, warnings };
 }
 
 function unknownAnnotation(short: string): string {

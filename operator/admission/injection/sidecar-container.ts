@@ -31,6 +31,7 @@ export interface SidecarPlace {
 
 export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { namespace, ca }: SidecarPlace) {
   const probe = (path: string) => ({ httpGet: { path, port: sidecarPorts.admin }, timeoutSeconds: 5 });
+  const host = wishes.stated['application-host'];
   return {
     name: sidecarName,
     image: options.image,
@@ -41,6 +42,7 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
       `--service=${wishes.service}`,
       `--namespace=${namespace}`,
       `--port=${wishes.port}`,
+      ...(host === undefined ? [] : [`--application-host=${host === 'pod-ip' ? '$(POD_IP)' : host}`]),
       '--name=$(POD_NAME)',
       `--operator=${options.operator}`,
       `--token-file=${token.mountPath}/token`,
@@ -52,7 +54,8 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
       ...options.args,
     ],
     env: [
-      { name: 'POD_NAME', valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'metadata.name' } } },
+      podField('POD_NAME', 'metadata.name'),
+      ...(host === 'pod-ip' ? [podField('POD_IP', 'status.podIP')] : []),
       { name: caVariable, value: ca },
       ...options.env,
     ],
@@ -71,14 +74,25 @@ export function sidecarContainer(wishes: Wishes, options: SidecarOptions, { name
   };
 }
 
-/** Kubernetes refuses a request above its limit, so a default gives way to what the Pod states. */
-function resourcesOf({ stated }: Wishes, { resources }: SidecarOptions) {
-  const requests = { ...resources.requests };
-  const limits = { ...resources.limits };
+function podField(name: string, fieldPath: string) {
+  return { name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath } } };
+}
+
+/**
+ * Kubernetes refuses a request above its limit, so a default gives way to what the Pod states. It also refuses containers
+ * that exceed the Pod's own `resources`, so there the sidecar has no defaults and shares that budget.
+ */
+function resourcesOf({ stated, shared }: Wishes, { resources }: SidecarOptions) {
+  const unshared = (amounts: typeof resources.limits) =>
+    Object.fromEntries(Object.entries(amounts ?? {}).filter(([name]) => !shared.includes(name)));
+  const requests = unshared(resources.requests);
+  const limits = unshared(resources.limits);
   for (const name of ['cpu', 'memory'] as const) {
     const [request, limit] = [stated[`${name}-request`], stated[`${name}-limit`]];
     if (request !== undefined) requests[name] = request;
     if (limit !== undefined) limits[name] = limit;
+    // Without a request, Kubernetes would take the whole limit from the budget.
+    if (limit !== undefined && shared.includes(name)) requests[name] ??= '0';
     const exceeds = (parseQuantity(requests[name]) ?? 0) > (parseQuantity(limits[name]) ?? Infinity);
     if (exceeds && request === undefined) requests[name] = limits[name];
     else if (exceeds && limit === undefined) limits[name] = request;

@@ -9,6 +9,7 @@ import type { StatesPage } from '#proxy/contract/live-state.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { commandFields, readArguments, settingField } from '../arguments.ts';
+import { awaitingSidecars, withAnnounced } from './announced.ts';
 import { askSidecars } from './mesh-call.ts';
 import {
   askListeners,
@@ -58,7 +59,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const place = placeOf(asked.words[0] ?? '');
   if (place === null) throw new SettingsError('missing HOST/PATH, as in `easegress explain a.test/path`');
   const headers = (asked.several.get('--header') ?? []).map(readHeader);
-  const input = await readInput(asked, terminal);
+  const input = await withAnnounced(await readInput(asked, terminal), asked.settings.debug);
   tellUnread(input, terminal);
   const live = await readLive(asked.settings.debug);
   const judged = judge({ ...input, judged: new Set(input.keys) }, terminal.now);
@@ -69,7 +70,8 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
     from === ''
       ? askListeners(all, request, explain)
       : askSidecars(all, { from, request, objects: input.objects }, explain);
-  const shown = answers.map((answer): Answer => ({
+  const knowsSidecars = asked.cluster || live !== null;
+  const shown = (knowsSidecars ? answers : answers.map(awaitingSidecars)).map((answer): Answer => ({
     ...answer,
     hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],
     findings: concerned(answer, findings),
@@ -185,9 +187,10 @@ function someOf(all: readonly string[]): readonly string[] {
 }
 
 function upstreamText(
-  { name, title, servers, endpoints, addresses, usable }: ExplainedUpstream,
+  { name, title, servers, endpoints, addresses, usable, announced }: ExplainedUpstream,
   waits: boolean,
 ): string {
+  if (announced) return `${name} (${title}): the instances that sidecars announce; --debug lists them`;
   if (waits && !usable) return `${name} (${title}): no instance is ready, so requests wait for one`;
   const where =
     [...servers, ...addresses].join(', ') || (endpoints === null ? 'no server' : 'no address in any EndpointSlice');

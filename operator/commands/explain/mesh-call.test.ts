@@ -44,7 +44,7 @@ describe('explain --from', () => {
     ['rates.shop/private', 'shop/orders', 1, /403: `allow` of shop\/rates does not let orders/],
     ['rates/public/a', 'stock', 1, /404: stock does not know shop\/rates/],
     ['nosuch/', 'stock', 1, /404: the mesh has no service shop\/nosuch/],
-    ['stock/', 'orders', 1, /no address in any EndpointSlice/],
+    ['stock/', 'orders', 0, /the instances that sidecars announce; --debug lists them/],
   ])('explains %s from %s', async (place, from, code, text) => {
     expect(await run(place, '--from', from)).toEqual([code, expect.stringMatching(text)]);
   });

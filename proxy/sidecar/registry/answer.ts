@@ -1,5 +1,7 @@
-// What the emulations of Eureka, Consul and Nacos share. They never read a request body: the mesh knows its instances
-// without them, so registrations and heartbeats are acknowledged and change nothing.
+// What the emulations of Eureka, Consul and Nacos share. The mesh knows its instances without registrations, so those only
+// say whether the application is in service (../registration.ts).
+
+import { isMapping } from '#proxy/primitives/mapping.ts';
 
 export interface Question {
   readonly method: string;
@@ -7,6 +9,7 @@ export interface Question {
   readonly path: string;
   readonly query: URLSearchParams;
   readonly accept: string;
+  readonly body: string;
   /** Aborts when the client has gone. */
   readonly signal: AbortSignal;
 }
@@ -34,6 +37,20 @@ export function notEmulated({ method, path }: Question): Answer {
     501,
     `The sidecar only emulates the service discovery of Eureka, Consul and Nacos, not ${method} ${path}.`,
   );
+}
+
+/** The text at a path in JSON, or ``. The letter case of keys is ignored, as Consul does it. */
+export function textIn(document: string, ...path: string[]): string {
+  let value: unknown;
+  try {
+    value = JSON.parse(document);
+  } catch {
+    return '';
+  }
+  for (const step of path) {
+    value = isMapping(value) ? Object.entries(value).find(([key]) => key.toLowerCase() === step)?.[1] : undefined;
+  }
+  return typeof value === 'string' ? value : '';
 }
 
 export function instanceId(service: string): string {

@@ -5,4 +5,6 @@ export const registryBounds = {
   connections: 8192,
   /** For each connection of a Nacos client. */
   subscriptions: 10_000,
+  /** A larger body is acknowledged, but not read. */
+  bodyBytes: 1024 * 1024,
 } as const;

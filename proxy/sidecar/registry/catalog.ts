@@ -4,6 +4,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
 import type { Log } from '#proxy/process/log.ts';
+import type { Registration } from '../registration.ts';
 import { registryBounds } from './bounds.ts';
 import { ServicePort, type PortKit } from './service-port.ts';
 
@@ -18,6 +19,7 @@ export interface CatalogKit extends PortKit {
   readonly visible: () => readonly string[] | null;
   /** Keeps the ports across restarts, because clients cache them for a minute. Empty to keep nothing. */
   readonly file: string;
+  readonly registration: Registration;
   readonly log: Log;
 }
 
@@ -41,6 +43,10 @@ export class Catalog implements AsyncDisposable {
   constructor(kit: CatalogKit) {
     this.kit = kit;
     this.work = this.load();
+  }
+
+  get registration(): Registration {
+    return this.kit.registration;
   }
 
   all(): ListedService[] {

@@ -1,9 +1,11 @@
 // The part of Consul's HTTP API that discovery clients use, with blocking queries. Filters by tag, health or data centre
 // are ignored: the one instance of a service stands for all.
 
+import { unescape } from 'node:querystring';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseDuration } from '#proxy/primitives/duration.ts';
-import { instanceId, json, notEmulated, notKnownYet, text, type Answer, type Question } from './answer.ts';
+import type { Registration } from '../registration.ts';
+import { instanceId, json, notEmulated, notKnownYet, text, textIn, type Answer, type Question } from './answer.ts';
 import type { Catalog, ListedService } from './catalog.ts';
 
 const datacenter = 'dc1';
@@ -12,7 +14,7 @@ const node = 'easegress-sidecar';
 const waitMs = { usual: 300_000, longest: 600_000 } as const;
 
 const acknowledged =
-  /^\/v1\/(?:agent\/(?:service|check)\/(?:register|deregister|maintenance|pass|warn|fail|update)|catalog\/(?:de)?register)(?:\/|$)/;
+  /^\/v1\/(?:agent\/)?((?:service|check)\/(?:register|deregister|maintenance|pass|warn|fail|update)|catalog\/(?:de)?register)(?:\/(.*))?$/;
 const watched = /^\/v1\/(?:catalog\/services|(catalog\/service|health\/service|health\/checks)\/([^/]+))$/;
 
 const constants = new Map<string, unknown>([
@@ -26,7 +28,12 @@ const constants = new Map<string, unknown>([
 
 export async function answerConsul(question: Question, catalog: Catalog): Promise<Answer> {
   const { method, path, query, signal } = question;
-  if (method !== 'GET') return acknowledged.test(path) ? text(200) : notEmulated(question);
+  if (method !== 'GET') {
+    const [, action, id = ''] = acknowledged.exec(path) ?? [];
+    if (action === undefined) return notEmulated(question);
+    register(question, { action, id: unescape(id) }, catalog.registration);
+    return text(200);
+  }
   if (constants.has(path)) return json(constants.get(path));
   const [whole, list, name = ''] = watched.exec(path) ?? [];
   if (whole === undefined) return notEmulated(question);
@@ -49,6 +56,27 @@ export async function answerConsul(question: Question, catalog: Catalog): Promis
   if (service === undefined) return json([], headers);
   if (list === 'health/service') return json([healthOf(service)], headers);
   return json([list === 'health/checks' ? checkOf(service) : entryOf(service)], headers);
+}
+
+function register({ query, body }: Question, { action, id }: Record<'action' | 'id', string>, own: Registration): void {
+  // A sidecar that has restarted has not seen the registration.
+  const isOwn = (instance: string): boolean => (own.consulId === undefined ? instance !== '' : instance === own.consulId);
+  if (action === 'service/register' || action === 'catalog/register') {
+    const within = action === 'catalog/register' ? ['service'] : [];
+    const name = textIn(body, ...within, within.length === 0 ? 'name' : 'service');
+    if (name !== '') own.consulId ??= null;
+    if (!own.isOwn(name)) return;
+    own.consulId = textIn(body, ...within, 'id') || name;
+    own.set(null);
+  } else if (action === 'service/deregister' || action === 'catalog/deregister') {
+    if (isOwn(id || textIn(body, 'serviceid'))) own.set('deregistered');
+  } else if (action === 'service/maintenance') {
+    if (isOwn(id)) own.set(query.get('enable') === 'true' ? 'status' : null);
+  } else if (/^check\/(?:pass|warn|fail|update)$/.test(action) && isOwn(/^service:(.+)/.exec(id)?.[1] ?? '')) {
+    // Heartbeats go on during maintenance, and must not end it.
+    if (own.withdrawal !== null && own.withdrawal !== 'check') return;
+    own.set(action === 'check/fail' || textIn(body, 'status') === 'critical' ? 'check' : null);
+  }
 }
 
 async function nextChange(catalog: Catalog, ms: number, gone: AbortSignal): Promise<void> {

@@ -3,6 +3,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Metrics } from '#proxy/process/metrics.ts';
+import { text } from './answer.ts';
+import { registryBounds } from './bounds.ts';
 import { Catalog, type CatalogKit } from './catalog.ts';
 import { answerConsul } from './consul.ts';
 import { answerEureka } from './eureka.ts';
@@ -41,8 +43,15 @@ export class Emulation {
       method = '',
       headers: { accept = '' },
     } = request;
-    const question = { method, path, query: new URLSearchParams(query.join('?')), accept, signal: gone.signal };
-    const { status, headers, body } = await emulations[api](question, this.catalog);
+    const sent = await bodyOf(request);
+    if (sent === null) return;
+    const parameters = new URLSearchParams(query.join('?'));
+    const question = { method, path, query: parameters, accept, body: sent, signal: gone.signal };
+    // A page in a browser on this machine must not take the application out of service.
+    const isOfPage = method !== 'GET' && request.headers.origin !== undefined;
+    const { status, headers, body } = isOfPage
+      ? text(403, 'The registry accepts no changes from web pages; send the request without Origin.')
+      : await emulations[api](question, this.catalog);
     response.statusCode = status;
     response.setHeaders(new Map(Object.entries(headers))).end(body);
   }
@@ -51,4 +60,19 @@ export class Emulation {
     await this.catalog.settled();
     if (!socket.destroyed) serveNacosGrpc(socket, this.catalog, () => void this.requests.nacos++);
   }
+}
+
+/** Empty if it is too large, and null if the client has gone. */
+async function bodyOf(request: IncomingMessage): Promise<string | null> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  try {
+    for await (const chunk of request as AsyncIterable<Buffer>) {
+      length += chunk.length;
+      if (length <= registryBounds.bodyBytes) chunks.push(chunk);
+    }
+  } catch {
+    return null;
+  }
+  return length > registryBounds.bodyBytes ? '' : Buffer.concat(chunks).toString();
 }

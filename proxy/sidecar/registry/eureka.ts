@@ -1,6 +1,7 @@
 // Eureka's REST API, in JSON and XML.
 
-import { instanceId, json, notEmulated, notKnownYet, text, type Answer, type Question } from './answer.ts';
+import type { Registration } from '../registration.ts';
+import { instanceId, json, notEmulated, notKnownYet, text, textIn, type Answer, type Question } from './answer.ts';
 import type { Catalog, ListedService } from './catalog.ts';
 
 /** Eureka's JSON mirrors its XML: `@name` is an attribute, and `$` is the text. */
@@ -10,13 +11,14 @@ interface Element {
 
 /** The base is `/eureka` with Spring, `/eureka/v2` with Netflix, and `/mesh/eureka` with EaseMesh. */
 const route =
-  /^(?:\/mesh)?(?:\/eureka)?(?:\/v2)?\/(apps|instances|vips|svips)(?:\/([^/]+))?(?:\/([^/]+))?(?:\/(?:status|metadata))?$/;
+  /^(?:\/mesh)?(?:\/eureka)?(?:\/v2)?\/(apps|instances|vips|svips)(?:\/([^/]+))?(?:\/([^/]+))?(?:\/(status|metadata))?$/;
 
 export function answerEureka(question: Question, catalog: Catalog): Answer {
-  const [, collection, name, id] = route.exec(question.path) ?? [];
+  const [, collection, name, id, part] = route.exec(question.path) ?? [];
   if (collection === undefined) return notEmulated(question);
   if (question.method !== 'GET') {
     if (collection !== 'apps' || name === undefined) return notEmulated(question);
+    if (catalog.registration.isOwn(name) && part !== 'metadata') register(question, part, catalog.registration);
     return text(question.method === 'POST' ? 204 : 200);
   }
   if (!catalog.isKnown) return text(503, notKnownYet);
@@ -24,6 +26,14 @@ export function answerEureka(question: Question, catalog: Catalog): Answer {
   if (document === null) return text(404);
   if (/json/i.test(question.accept)) return json(document);
   return { status: 200, headers: { 'content-type': 'application/xml' }, body: childrenXml(document) };
+}
+
+/** A renewal changes nothing: clients go on renewing with UP after their status has been overridden. */
+function register({ method, query, body }: Question, part: string | undefined, registration: Registration): void {
+  const report = (status: string): void => registration.set(/^(?:UP)?$/i.test(status) ? null : 'status');
+  if (part === 'status') report(query.get('value') ?? '');
+  else if (method === 'DELETE') registration.set('deregistered');
+  else if (method === 'POST') report(textIn(body, 'instance', 'status') || (/<status>(\w+)</.exec(body)?.[1] ?? ''));
 }
 
 function documentOf(

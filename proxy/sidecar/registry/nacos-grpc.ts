@@ -20,6 +20,7 @@ const grpcStatus = { ok: '0', invalidArgument: '3', unimplemented: '12' } as con
 const grpcHead = { ':status': 200, 'content-type': 'application/grpc' } as const;
 
 const name = z.string().max(1024).nullish();
+const instance = z.object({ enabled: z.boolean().nullish() });
 const requestBody = z.object({
   requestId: name,
   type: name,
@@ -27,6 +28,8 @@ const requestBody = z.object({
   groupName: name,
   clusters: name,
   cluster: name,
+  instance: instance.nullish(),
+  instances: z.array(instance).nullish(),
   subscribe: z.boolean().nullish(),
   pageNo: z.number().nullish(),
   pageSize: z.number().nullish(),
@@ -136,8 +139,10 @@ class Client {
         return { type: 'HealthCheckResponse' };
       case 'InstanceRequest':
       case 'PersistentInstanceRequest':
+        this.register(request);
         return { type: 'InstanceResponse', body: { type: request.type } };
       case 'BatchInstanceRequest':
+        this.register(request);
         return { type: 'BatchInstanceResponse', body: { type: request.type } };
       case 'ServiceListRequest':
       case 'ServiceQueryRequest':
@@ -146,6 +151,15 @@ class Client {
       default:
         return failure(501, `The sidecar only emulates the service discovery of Nacos, not ${type.slice(0, 100)}.`);
     }
+  }
+
+  /** A batch replaces all instances of the client. */
+  private register(request: RequestBody): void {
+    const { registration } = this.catalog;
+    if (!registration.isOwn(request.serviceName?.split('@@').at(-1) ?? '')) return;
+    const instances = request.instances ?? [request.instance];
+    if (/^deregister/i.test(request.type ?? '') || instances.length === 0) registration.set('deregistered');
+    else registration.set(instances.every((one) => one?.enabled === false) ? 'status' : null);
   }
 
   private lookUp(type: string, request: RequestBody): Reply {

@@ -1,5 +1,6 @@
 // The naming API of Nacos over HTTP, in its versions 1 to 3. Every namespace, group and cluster has the same services.
 
+import type { Registration } from '../registration.ts';
 import { instanceId, json, notEmulated, notKnownYet, text, type Answer, type Question } from './answer.ts';
 import type { Catalog } from './catalog.ts';
 
@@ -29,7 +30,10 @@ export function answerNacos(question: Question, catalog: Catalog): Answer {
 
   if (resource === 'instance/beat') return result({ clientBeatInterval: 5000, code: 10_200, lightBeatEnabled: true });
   if (resource === 'operator/metrics') return result({ status: 'UP' });
-  if (resource === 'instance' && method !== 'GET') return version === 'v1' ? text(200, 'ok') : result('ok');
+  if (resource === 'instance' && method !== 'GET') {
+    register(question, catalog.registration);
+    return version === 'v1' ? text(200, 'ok') : result('ok');
+  }
   if (method !== 'GET' || !['service/list', 'instance/list', 'instance'].includes(resource ?? ''))
     return notEmulated(question);
   if (!catalog.isKnown) return text(503, notKnownYet);
@@ -45,6 +49,16 @@ export function answerNacos(question: Question, catalog: Catalog): Answer {
   if (resource === 'instance') return info.hosts.length === 0 ? text(404) : result(info.hosts[0]);
   if (version === 'v3') return result(info.hosts);
   return result({ ...info, name: `${info.groupName}@@${info.name}` });
+}
+
+/** Parameters come in the query or in a form. */
+function register({ method, query, body }: Question, registration: Registration): void {
+  const fields = new URLSearchParams([...query, ...new URLSearchParams(body)]);
+  const name = fields.get('serviceName')?.split('@@').at(-1) ?? '';
+  if (!registration.isOwn(name) || fields.get('heartBeat') === 'true') return;
+  const enabled = fields.get('enabled') ?? fields.get('enable');
+  if (method === 'DELETE') registration.set('deregistered');
+  else if (method === 'POST' || enabled !== null) registration.set(enabled === 'false' ? 'status' : null);
 }
 
 /** Repeats the names as the client wrote them, because they are the key of its cache. */

@@ -6,7 +6,6 @@ import type { Proxy } from '#proxy/main.ts';
 import type { SidecarSettings } from '../settings.ts';
 import type { CatalogKit } from './catalog.ts';
 import { RegistryPorts } from './ports.ts';
-import type { Relayed } from './service-port.ts';
 
 /** A sidecar has one such rule for each service that it may call (operator/compile/mesh/rules.ts). */
 const outgoingRule = /^rule\/mesh\/([^/]+)\/([^/]+)\/(?:local|remote)$/;
@@ -16,7 +15,7 @@ const loopbackOf: Readonly<Record<string, string>> = { '': '127.0.0.1', '0.0.0.0
 export async function openRegistry(
   { registryPort, namespace, service, stateDir }: SidecarSettings,
   { runtime, metrics, log }: Proxy,
-  relayed: Relayed,
+  { relayed, registration }: Pick<CatalogKit, 'relayed' | 'registration'>,
 ): Promise<RegistryPorts | null> {
   if (registryPort === null) return null;
   const listener = sidecarListener({ namespace, name: service }, 'outgoing');
@@ -24,6 +23,7 @@ export async function openRegistry(
     host: '127.0.0.1',
     file: stateDir === '' ? '' : join(stateDir, `registry-${namespace}.${service}.json`),
     relayed,
+    registration,
     log,
     outgoing() {
       const address = runtime.addressOf(listener);

@@ -10,6 +10,7 @@ import { createServer, type Socket } from 'node:net';
 import type { ExchangeHandler } from '#proxy/exchange/exchange.ts';
 import { SettingsError } from '#proxy/process/flags.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
+import { readdress } from '../redirects.ts';
 import { nacosGrpcOffset } from '../settings.ts';
 import { registryBounds } from './bounds.ts';
 import type { CatalogKit } from './catalog.ts';
@@ -20,7 +21,7 @@ import { boundPort, type Relayed } from './service-port.ts';
 export function byServicePort(relayed: Relayed, next: ExchangeHandler): ExchangeHandler {
   return (exchange) => {
     const from = relayed.get(exchange.peer.port);
-    if (from?.address === exchange.peer.address) exchange.head.authority = from.service;
+    if (from?.address === exchange.peer.address) readdress(exchange, from.service);
     next(exchange);
   };
 }
