@@ -161,7 +161,6 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
       'operator/kubernetes',
       'operator/resources',
       'operator/sources/documents.ts',
-      'operator/status/conditions.ts',
       'proxy/process',
       ...contract,
     ],
@@ -299,10 +298,10 @@ export const operatorRooms: Readonly<Record<string, Room>> = {
   },
   'operator/admission/edit-judge.ts': {
     rooms: [
+      'operator/admission/own-findings.ts',
       'operator/compile',
       'operator/resources',
       'operator/sources/file-table.ts',
-      'operator/status/conditions.ts',
       ...contract,
     ],
   },

@@ -48,6 +48,8 @@ export const pathTracing = z.strictObject({
   trustIncoming: z.boolean().optional(),
   /** Of the request's span. */
   spanName: z.string().optional(),
+  /** The object that states the path, if its rule is shared by several: `HTTPRoute/shop/items`. */
+  route: z.string().optional().meta({ since: 16 }),
 });
 export type PathTracing = z.infer<typeof pathTracing>;
 

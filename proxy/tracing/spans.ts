@@ -73,7 +73,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
       name: trace.path?.tracing?.spanName?.slice(0, longestName) ?? title.trimEnd(),
       time,
       durationMs: record.durationMs,
-      attributes: requestAttributes(record, route, trace.isSampled),
+      attributes: requestAttributes(record, route, trace),
     },
   ];
   const filterSpans = new Map<TraceStep | undefined, string>();
@@ -142,7 +142,7 @@ function methodName(method: string): string {
   return knownMethods.has(method) ? method : 'HTTP';
 }
 
-function requestAttributes(record: RequestRecord, route: string, isSampled: boolean): Attributes {
+function requestAttributes(record: RequestRecord, route: string, { isSampled, path }: TracedRequest): Attributes {
   const { status, error, requestHeaders: headers, peer } = record;
   const attributes = messageAttributes(record, status);
   if (hasFailed(record)) attributes['error.type'] = error ?? String(status);
@@ -156,6 +156,7 @@ function requestAttributes(record: RequestRecord, route: string, isSampled: bool
   addText(attributes, 'user_agent.original', copied(headers.get('user-agent') ?? ''));
   addText(attributes, 'easegress.request_id', copied(record.requestId));
   addText(attributes, 'easegress.rule', record.rule.slice('rule/'.length));
+  addText(attributes, 'easegress.route', path?.tracing?.route ?? '');
   addText(attributes, 'easegress.pipeline', record.pipelineTitle);
   addText(attributes, 'easegress.error', error ?? '');
   addText(attributes, 'easegress.error_layer', record.errorLayer);

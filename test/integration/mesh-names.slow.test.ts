@@ -50,6 +50,7 @@ it('spans name their service, the called service and the route', async () => {
     'stock: GET application',
     'stock: GET stock/*',
   ]);
+  expect(spans.flatMap(({ attributes }) => attributes['easegress.route'] ?? [])).toEqual(['HTTPRoute/default/items']);
   expect(spans.find(({ name }) => name === 'GET stock')?.attributes).toMatchObject({
     'service.namespace': 'default',
     'peer.service': 'stock',

@@ -7,6 +7,7 @@ import { openPath } from '#proxy/contract/open-path.ts';
 import type { Origin, PathContent } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { ParentRef } from '#operator/resources/gateway/shared.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import type { Source } from '../emit.ts';
 import type { ParentFacts, RouteReference } from '../gateway-facts.ts';
 import type { BackendReference } from '../gateway/backends.ts';
@@ -140,13 +141,13 @@ function backendOf(read: Reader, ref: BackendReference, { route, parent, path }:
 /** The paths of routes that are listed oldest first, in the order of precedence of the Gateway API. */
 export function orderedPaths(routes: readonly ServiceRoute[]): PathContent[] {
   const matches = routes
-    .flatMap((route) => route.matches)
+    .flatMap((route) => route.matches.map((match) => ({ ...match, tracing: { route: keyOf(route.source.origin) } })))
     .map((match) => ({ ...match, rank: rankOf(match.conditions) }));
   return matches
     .toSorted((a, b) => b.rank.map((value, at) => value - (a.rank[at] ?? 0)).find((step) => step !== 0) ?? 0)
-    .flatMap(({ conditions, targets }) => {
+    .flatMap(({ conditions, targets, tracing }) => {
       const path = { ...openPath, ...conditions, ...byElements(conditions), matchAllHeader: true, matchAllQuery: true };
-      return targets.map((target) => ({ ...path, ...target }));
+      return targets.map((target) => ({ ...path, ...target, tracing }));
     });
 }
 
