@@ -12,7 +12,9 @@ export function readdress(exchange: Exchange, service: string): void {
   exchange.head.authority = service;
   if (authority === '' || authority === service) return;
   const restored = (url: string): string =>
-    url.replace(httpOrigin, (origin, host: string) => (host.toLowerCase() === service ? `http://${authority}` : origin));
+    url.replace(httpOrigin, (origin, host: string) =>
+      host.toLowerCase() === service ? `http://${authority}` : origin,
+    );
   const respond = exchange.respond.bind(exchange);
   exchange.respond = (head, body) => {
     for (const field of urlFields) {

@@ -32,7 +32,8 @@ const orders = await mesh.instance('orders', { flags });
 
 it('explain lists the instances that sidecars have announced', async () => {
   const known = ['--from', 'orders', '-f', join(mesh.dir, 'manifests'), '--debug', String(mesh.operator.debugPort)];
-  const ask = (place: string) => runCommand((argv, terminal) => explainCommand(argv, terminal, explain), [place, ...known]);
+  const ask = (place: string) =>
+    runCommand((argv, terminal) => explainCommand(argv, terminal, explain), [place, ...known]);
   const { code, out } = await ask('stock/items');
   expect([code, out]).toEqual([0, expect.stringContaining(`127.0.0.1:${stock.sidecar.portOf('incoming')}`)]);
   expect((await ask('rates/')).code).toBe(1);

@@ -63,16 +63,16 @@ async function portOf(service: string, instance = orders): Promise<number> {
   return entry.ServicePort;
 }
 
-  function open(instance = orders): ClientHttp2Session {
-    const session = connectHttp2(`http://127.0.0.1:${registryOf(instance) + 1000}`);
-    onTestFinished(() => session.destroy());
-    return session;
-  }
+function open(instance = orders): ClientHttp2Session {
+  const session = connectHttp2(`http://127.0.0.1:${registryOf(instance) + 1000}`);
+  onTestFinished(() => session.destroy());
+  return session;
+}
 
-  async function call(session: ClientHttp2Session, type: string, body: object): Promise<Payload | undefined> {
-    const stream = session.request({ ':method': 'POST', ':path': '/Request/request' });
-    return new FrameReader(1e6).push(await buffer(stream.end(encodeFrame({ type, body }))))[0];
-  }
+async function call(session: ClientHttp2Session, type: string, body: object): Promise<Payload | undefined> {
+  const stream = session.request({ ':method': 'POST', ':path': '/Request/request' });
+  return new FrameReader(1e6).push(await buffer(stream.end(encodeFrame({ type, body }))))[0];
+}
 
 async function hideStock(): Promise<void> {
   onTestFinished(() => mesh.apply(manifests()));
@@ -302,7 +302,8 @@ describe('an application that takes itself out of service', () => {
   }
   async function answering(): Promise<string[]> {
     const answers = [];
-    for (let count = 0; count < 4; count++) answers.push(await orders.call('stock', '/', { method: 'POST', body: 'x' }));
+    for (let count = 0; count < 4; count++)
+      answers.push(await orders.call('stock', '/', { method: 'POST', body: 'x' }));
     return [...new Set(answers.map(({ instance }) => instance))].toSorted();
   }
   const announced = (): number => mesh.operator.control.store.list('EndpointSlice').length;
@@ -315,13 +316,33 @@ describe('an application that takes itself out of service', () => {
   it.each([
     [`DELETE ${eureka}/a`, `PUT ${eureka}/a?status=UP`, `POST ${eureka} {"instance":{"status":"UP"}}`],
     [`POST ${eureka} {"instance":{"status":"DOWN"}}`, 'POST /eureka/apps/OTHER {}', `PUT ${eureka}/a/status?value=UP`],
-    [`POST ${eureka} <instance><status>DOWN</status></instance>`, `PUT ${eureka}/a/metadata`, `POST ${eureka} <instance/>`],
+    [
+      `POST ${eureka} <instance><status>DOWN</status></instance>`,
+      `PUT ${eureka}/a/metadata`,
+      `POST ${eureka} <instance/>`,
+    ],
     [`PUT ${eureka}/a/status?value=OUT_OF_SERVICE`, `PUT ${eureka}/a?status=UP`, `DELETE ${eureka}/a/status`],
-    [`PUT ${consul}/deregister/a`, 'PUT /v1/agent/check/pass/service:a', `PUT ${consul}/register {"ID":"a","Name":"stock"}`],
-    [`PUT ${consul}/maintenance/a?enable=true`, 'PUT /v1/agent/check/pass/service:a', `PUT ${consul}/maintenance/a?enable=false`],
-    ['PUT /v1/agent/check/fail/service%3Aa', 'PUT /v1/agent/check/pass/service:b', 'PUT /v1/agent/check/pass/service:a'],
+    [
+      `PUT ${consul}/deregister/a`,
+      'PUT /v1/agent/check/pass/service:a',
+      `PUT ${consul}/register {"ID":"a","Name":"stock"}`,
+    ],
+    [
+      `PUT ${consul}/maintenance/a?enable=true`,
+      'PUT /v1/agent/check/pass/service:a',
+      `PUT ${consul}/maintenance/a?enable=false`,
+    ],
+    [
+      'PUT /v1/agent/check/fail/service%3Aa',
+      'PUT /v1/agent/check/pass/service:b',
+      'PUT /v1/agent/check/pass/service:a',
+    ],
     [`DELETE ${nacos}?serviceName=G@@stock`, `PUT ${nacos}/beat?serviceName=stock`, `POST ${nacos} serviceName=stock`],
-    [`PUT ${nacos} serviceName=stock&enabled=false`, `PUT ${nacos}?serviceName=stock&weight=2`, `PUT ${nacos}?serviceName=stock&enabled=true`],
+    [
+      `PUT ${nacos} serviceName=stock&enabled=false`,
+      `PUT ${nacos}?serviceName=stock&weight=2`,
+      `PUT ${nacos}?serviceName=stock&enabled=true`,
+    ],
     [grpc('"type":"deregisterInstance"'), grpc('"instance":{"enabled":false}'), grpc('"type":"registerInstance"')],
   ])('gets no call after %s, also after %s, until %s', async (out, idle, back) => {
     const all = announced();

@@ -57,7 +57,10 @@ it('the address of the application comes from an annotation', () => {
   expect(sidecarOf({ annotations: { 'application-host': '::1' } }).args).toContain('--application-host=::1');
   const { args, env } = sidecarOf({ annotations: { 'application-host': 'pod-ip' } });
   expect(args).toContain('--application-host=$(POD_IP)');
-  expect(env).toContainEqual({ name: 'POD_IP', valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'status.podIP' } } });
+  expect(env).toContainEqual({
+    name: 'POD_IP',
+    valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: 'status.podIP' } },
+  });
 });
 
 it('the sidecar shares the resources of the Pod, unless annotations give it its own', () => {
@@ -70,7 +73,11 @@ it('the sidecar shares the resources of the Pod, unless annotations give it its 
 });
 
 it.each<[string, Stated, string]>([
-  ['an address outside the Pod', { annotations: { 'application-host': '192.0.2.1' } }, 'expected `pod-ip`, or a loopback'],
+  [
+    'an address outside the Pod',
+    { annotations: { 'application-host': '192.0.2.1' } },
+    'expected `pod-ip`, or a loopback',
+  ],
   ['no port (M4)', { ports: [] }, 'mesh-port"]: the Pod declares no TCP port'],
   ['an unknown port name', { annotations: { port: 'web' } }, 'is "web", but no TCP port has this name'],
   ['a port that is too high', { annotations: { port: '70000' } }, 'expected a port up to 65535'],

@@ -60,7 +60,8 @@ export async function answerConsul(question: Question, catalog: Catalog): Promis
 
 function register({ query, body }: Question, { action, id }: Record<'action' | 'id', string>, own: Registration): void {
   // A sidecar that has restarted has not seen the registration.
-  const isOwn = (instance: string): boolean => (own.consulId === undefined ? instance !== '' : instance === own.consulId);
+  const isOwn = (instance: string): boolean =>
+    own.consulId === undefined ? instance !== '' : instance === own.consulId;
   if (action === 'service/register' || action === 'catalog/register') {
     const within = action === 'catalog/register' ? ['service'] : [];
     const name = textIn(body, ...within, within.length === 0 ? 'name' : 'service');
