@@ -232,14 +232,14 @@ describe('an Ingress', () => {
   it('of the class of ingress-nginx gets warnings about its faults only, and is never denied', () => {
     const ingress = { ...ingressOfFiles, nginx: { ...ingressOfFiles.nginx, className: 'theirs' } };
     const keys = {
-      'nginx.ingress.kubernetes.io/enable-modsecurity': 'true',
+      'nginx.ingress.kubernetes.io/enable-owasp-core-rules': 'true',
       'nginx.ingress.kubernetes.io/app-root': '/a',
     };
     const object = objectOf('Ingress', { ...spec, ingressClassName: 'theirs' }, { annotations: keys });
     const verdict = ask({ object }, { ...kitOf(known), tellsNames: false, compiler: { portMode: 'files', ingress } });
     expect(verdict).toEqual({
       errors: [],
-      warnings: [expect.stringMatching(/^easegress: enable-modsecurity: .*ForeignProtection/)],
+      warnings: [expect.stringMatching(/^easegress: enable-owasp-core-rules: .*ForeignProtection/)],
     });
   });
 

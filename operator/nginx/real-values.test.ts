@@ -132,7 +132,8 @@ const withoutSetting: readonly (readonly [RegExp, string])[] = [
   // ingress-nginx does not accept these values either.
   [/^(load-balance: leastconn|permanent-redirect-code: 500|proxy-next-upstream: .*http_400)/, 'invalid'],
   [/^auth-tls-match-cn: \*/, 'invalid, closed'],
-  [/^enable-(modsecurity|owasp-core-rules): true/, 'unsupported, closed'],
+  [/^enable-modsecurity: true/, 'unsupported'],
+  [/^enable-owasp-core-rules: true/, 'unsupported, closed'],
 ];
 
 function verdictOf([key, value]: readonly [string, string]): string | undefined {

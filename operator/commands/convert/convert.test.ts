@@ -68,7 +68,7 @@ describe('easegress convert ingress', () => {
     ['an invalid annotation', 'expected a duration', [ingress('web', { rules }, ours('proxy-timeout', 'soon'))]],
     ['the default certificate', 'needs a `secretName`', [ingress('web', { rules, tls: [{ hosts: ['a.test'] }] })]],
     ['passwords in a Secret', 'Secret', [nginxIngress('web', { 'auth-type': 'basic', 'auth-secret': 'users' })]],
-    ['a firewall', 'enable-modsecurity', [nginxIngress('web', { 'enable-modsecurity': 'true' })]],
+    ['a firewall', 'enable-owasp-core-rules', [nginxIngress('web', { 'enable-owasp-core-rules': 'true' })]],
     ['a canary', 'is a canary', [nginxIngress('web', {}), nginxIngress('new', { canary: 'true' }, { host: 'web' })]],
     [
       'a setting of a neighbour for the whole host',

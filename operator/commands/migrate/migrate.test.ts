@@ -23,7 +23,7 @@ describe('easegress migrate nginx', () => {
     nginxIngress('basic', { 'auth-type': 'basic', 'auth-secret': 'users' }, { spec: { ingressClassName: null } }),
     nginxIngress('retries', { 'proxy-next-upstream-timeout': '5' }),
     nginxIngress('script', { 'fastcgi-index': 'index.php' }),
-    nginxIngress('firewall', { 'enable-modsecurity': 'true' }),
+    nginxIngress('firewall', { 'enable-modsecurity': 'true', 'enable-owasp-core-rules': 'true' }),
     nginxIngress('snippet', { 'configuration-snippet': 'deny all;' }),
     nginxIngress('inner', {}, { spec: { ingressClassName: 'inner' } }),
     { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'app' } },
@@ -64,7 +64,13 @@ describe('easegress migrate nginx', () => {
     expect(await codeOf(manifest(configMap({})))).toBe(1);
     expect(await codeOf(`${manifest(plain)}\n---\n[`)).toBe(1);
     expect(await codeOf(manifest(plain, configMap({ 'http-snippet': 'deny all;' })))).toBe(1);
-    expect((await migrate(manifest(plain, configMap({ 'enable-modsecurity': 'true' })))).out).toContain('0 of 1 ');
+    expect(
+      (
+        await migrate(
+          manifest(plain, configMap({ 'enable-modsecurity': 'true', 'modsecurity-snippet': 'SecRuleEngine On' })),
+        )
+      ).out,
+    ).toContain('0 of 1 ');
   });
 
   it('names global options that the gateway has not been given', async () => {

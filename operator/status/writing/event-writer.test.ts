@@ -51,7 +51,7 @@ describe('Events', () => {
   it('ration verdicts that need no action, but not faults or later edits', async () => {
     const fine = { 'nginx.ingress.kubernetes.io/app-root': '/app' };
     const many = Array.from({ length: verdictBurst + 100 }, (_, n) => ingress(`a${n}`, fine));
-    const faulty = ingress('z', { 'nginx.ingress.kubernetes.io/enable-modsecurity': 'true' });
+    const faulty = ingress('z', { 'nginx.ingress.kubernetes.io/enable-owasp-core-rules': 'true' });
     using world = new WriterWorld([service, ...many, faulty]);
     await world.settle(60_000);
     world.ack();

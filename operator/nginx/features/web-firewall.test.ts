@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import type { Annotations } from '../keys.ts';
+import { noNginxClass } from '../options.ts';
+import { translate } from '../translate.ts';
+
+const on = { 'enable-modsecurity': 'true' };
+const coreRules = { 'enable-owasp-core-rules': 'true' };
+const snippet = (...lines: string[]) => ({ 'modsecurity-snippet': lines.join('\n') });
+const rule = 'SecRule ARGS "@contains a" \\\n  "id:1,deny"';
+const detects = 'SecRuleEngine DetectionOnly';
+
+function read(stated: Annotations, config: Annotations) {
+  return translate(stated, { options: { ...noNginxClass, className: 'nginx', config }, isNginxClass: true });
+}
+
+it.each<[string, Annotations, Annotations]>([
+  ['alone', on, {}],
+  ['as the default of the controller', {}, on],
+  ['with settings of its log', { ...on, ...snippet('# SecRuleEngine On', 'SecAuditLog /dev/stdout') }, {}],
+  ['with rules that only detect', { ...on, ...coreRules, ...snippet(detects, rule) }, {}],
+  ['with rules that the controller only lets detect', { ...on, ...coreRules }, snippet(detects)],
+  [
+    'with an engine that the Ingress turns off',
+    snippet('SecRuleEngine Off'),
+    { ...on, ...snippet('SecRuleEngine On') },
+  ],
+])('serves ModSecurity %s, with a warning', (_, stated, config) => {
+  const { closed, verdicts } = read(stated, config);
+  expect(closed).toBe(false);
+  expect(verdicts).toContainEqual(expect.objectContaining({ key: 'enable-modsecurity', verdict: 'unsupported' }));
+});
+
+it.each<[string, Annotations, Annotations]>([
+  ['the engine is on', { ...on, ...snippet('secruleengine "on"') }, {}],
+  ['the engine is on in the controller', on, snippet('SecRuleEngine On')],
+  ['the Ingress turns the engine on', snippet('SecRuleEngine On'), { ...on, ...snippet(detects) }],
+  ['the engine is stated twice', { ...on, ...snippet(detects, 'SecRuleEngine On') }, {}],
+  ['a rule turns the engine on', { ...on, ...snippet(detects, 'SecAction "id:1,ctl:ruleEngine=On"') }, {}],
+  ['the core rules are on', { ...on, ...coreRules }, {}],
+  ['the core rules are on in the controller', { ...on, 'enable-owasp-core-rules': 'false' }, coreRules],
+  ['rules leave the engine open', { ...on, ...snippet(rule) }, {}],
+  ['the controller has rules', { ...on, ...snippet('SecAuditEngine Off') }, snippet(rule)],
+  ['an unknown file is included', { ...on, ...snippet(detects, 'Include /etc/own.conf') }, {}],
+  ['the snippet goes on as configuration of nginx', { ...on, ...snippet(detects, "# '; deny all; #") }, {}],
+  ['the value is not understood', { 'enable-modsecurity': 'block' }, {}],
+])('closes the paths if %s', (_, stated, config) => {
+  expect(read(stated, config).closed).toBe(true);
+});
