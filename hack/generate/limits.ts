@@ -456,6 +456,12 @@ function objects(): Row[] {
       'the paths of the Ingress answer 503',
     ],
     [
+      'characters of a snippet; blocks with settings times the arguments of all directives; compiled size, which triples if a `rewrite` searches the location again',
+      `${count(snippetLimits.length)}; ${count(snippetLimits.copiedWords)}; ${size(maxUnitBytes)}`,
+      none,
+      'the paths of the Ingress answer 503',
+    ],
+    [
       '`tls` entries of an Ingress; hosts in all entries',
       `${count(ingressBounds.tls)}; ${count(ingressBounds.tlsHosts)}`,
       none,

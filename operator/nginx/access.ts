@@ -112,6 +112,7 @@ function assign(name: string, value: string): Action {
 
 /** Steps that take `action` for the addresses which the rules allow, or which they deny. */
 export function addressSteps(rules: Route['addressRules'], allowed: boolean, action: Action): Step[] {
+  if (rules.length > maxDirectRules) return manyAddressSteps(rules, allowed, action);
   return rules.flatMap(({ allow, networks }, index) => {
     if (allow !== allowed) return [];
     const earlier = rules.slice(0, index).flatMap((rule) => (rule.allow === allow ? [] : rule.networks));
@@ -120,4 +121,20 @@ export function addressSteps(rules: Route['addressRules'], allowed: boolean, act
     if (networks !== allAddresses) when.push({ value: '$remote_addr', within: networks });
     return [{ when, do: [action] }];
   });
+}
+
+/** A direct step repeats the networks of earlier rules, so their size grows with the square of their number. */
+const maxDirectRules = 8;
+
+/** The first rule that matches decides, so it is the last to set the variable. */
+function manyAddressSteps(rules: Route['addressRules'], allowed: boolean, action: Action): Step[] {
+  const decide = (value: string): Action[] => [{ set: { name: 'address-rule', value } }];
+  return [
+    { do: decide('') },
+    ...rules.toReversed().map(({ allow, networks }) => ({
+      when: networks === allAddresses ? [] : [{ value: '$remote_addr', within: networks }],
+      do: decide(allow === allowed ? '1' : ''),
+    })),
+    { when: [{ value: '${address-rule}' }], do: [action] },
+  ];
 }

@@ -8,6 +8,8 @@ const own = 'easegress.ingress.kubernetes.io/';
 const [withoutEndpoints = {}] = service('empty', 1);
 let gateway: NginxWorld;
 
+const alternating = 'allow 10.0.0.1; deny 10.0.0.2; '.repeat(5);
+
 beforeAll(async () => {
   gateway = await startNginxWorld(
     [
@@ -53,11 +55,15 @@ beforeAll(async () => {
         { paths: { '/a': 'app' } },
       ),
       nginxIngress('broken', { 'whitelist-source-range': '10.0.0.0/33' }),
-      nginxIngress('waf', { 'enable-modsecurity': 'true' }),
+      nginxIngress('waf', { 'enable-modsecurity': 'true', 'modsecurity-snippet': 'SecRuleEngine On' }),
+      nginxIngress('allowed', { 'configuration-snippet': `${alternating} allow 127.0.0.1; deny all;` }),
+      nginxIngress('denied', { 'configuration-snippet': `deny 127.0.0.0/8; ${alternating} allow 127.0.0.1;` }),
+      nginxIngress('unlisted', { 'configuration-snippet': alternating }),
+      nginxIngress('detecting', { 'enable-modsecurity': 'true' }),
       nginxIngress(
         'no-waf',
-        { 'enable-modsecurity': 'true' },
-        { annotations: { [`${own}ignore`]: 'enable-modsecurity' } },
+        { 'modsecurity-snippet': 'SecRuleEngine On' },
+        { annotations: { [`${own}ignore`]: 'modsecurity-snippet' } },
       ),
       nginxIngress('ignored', internal, { ...ours, annotations: { [`${own}ignore-foreign`]: 'true' } }),
       nginxIngress('ours', internal, ours),
@@ -114,6 +120,10 @@ describe('an Ingress for ingress-nginx', () => {
     ['ahead', '/b', 'app /b'],
     ['broken', '/', '503'],
     ['waf', '/', '503'],
+    ['allowed', '/', 'app /'],
+    ['denied', '/', '403'],
+    ['unlisted', '/', 'app /'],
+    ['detecting', '/', 'app /'],
     ['no-waf', '/', 'app /'],
     ['ignored', '/', 'app /'],
     ['ours', '/', '403'],

@@ -85,13 +85,14 @@ function checkAll(reader: Reader, sources: Sources, all: readonly Directive[]): 
     name === 'location' || block?.some((inner) => !scriptDirectives.has(inner.name)) === true;
   const blocks = all.filter(hasSettings);
   const words = all.reduce((sum, { args }) => sum + args.length, 0);
-  const excess = blocks[Math.min(snippetLimits.locations, Math.ceil(mostCopiedWords / words))];
-  if (excess !== undefined)
-    reader.unsupported(excess, 'exceeds the limit on blocks; replace some with paths of the Ingress');
+  const limit = Math.min(snippetLimits.locations, Math.ceil(snippetLimits.copiedWords / words));
+  const excess = blocks[limit];
+  if (excess !== undefined) {
+    const why = limit < snippetLimits.locations ? ` for snippets with ${words} arguments` : '';
+    reader.unsupported(excess, `exceeds the limit on blocks, ${limit}${why}; replace some with paths of the Ingress`);
+  }
   return excess === undefined;
 }
-
-const mostCopiedWords = 262_144;
 
 function scopesOf(location: Block, { modifier, path }: Pick<Location, 'modifier' | 'path'>): Scope[] {
   const conditional = location.blocks('if').flatMap(([, block]) => (block.hasSettings ? [block] : []));

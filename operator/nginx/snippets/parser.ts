@@ -17,7 +17,14 @@ export interface SyntaxFault {
 }
 
 /** The length is that of all annotations of an object in Kubernetes. */
-export const snippetLimits = { length: 256 * 1024, directives: 4096, depth: 8, locations: 256, backends: 32 } as const;
+export const snippetLimits = {
+  length: 256 * 1024,
+  directives: 4096,
+  depth: 8,
+  locations: 256,
+  copiedWords: 262_144,
+  backends: 32,
+} as const;
 
 export function parseSnippet(text: string, source: string): Directive[] | SyntaxFault {
   const { length, directives, depth } = snippetLimits;

@@ -15,6 +15,8 @@ import {
 import { headerName, headerToken } from '../header-schema.ts';
 
 const longestText = 16_384;
+/** So many that the size of a pipeline is the limit. One directive of a snippet can give several steps or actions. */
+const maxSteps = 32_768;
 
 const condition = z
   .strictObject({
@@ -121,7 +123,7 @@ const action = z
 const step = z
   .strictObject({
     when: list(condition, 64, 'Conditions, all of which must hold.').meta({ protects: true }).optional(),
-    do: list(action, 256, 'Actions, in order.'),
+    do: list(action, maxSteps, 'Actions, in order.'),
     onResponse: flag(
       'Tests the conditions when the response is known. Only for changes of response headers.',
     ).optional(),
@@ -143,7 +145,7 @@ export const fromServer: Condition = { value: '$easegress_own_response', not: tr
 export const rewriterSchema = defineFilterSchema({
   kind: 'Rewriter',
   description: 'Rewrites, redirects or refuses requests and sets headers, by conditions on variables such as `$uri`.',
-  spec: z.strictObject({ steps: list(step, 2048, 'Steps, in order.') }),
+  spec: z.strictObject({ steps: list(step, maxSteps, 'Steps, in order.') }),
   results: ['responded', ...ownResults],
   answers: ['responded'],
   decorates: 'reached',

@@ -1,0 +1,70 @@
+// An object at a limit of docs/limits.md must be accepted: no limit of what it is compiled to may be lower.
+
+import { expect, it } from 'vitest';
+import { noNginxClass } from '#operator/nginx/options.ts';
+import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
+import { readDocument } from '#operator/sources/documents.ts';
+import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
+import { object, pipeline } from '#test/support/manifests.ts';
+import { nginxIngress } from '#test/support/nginx-world.ts';
+import { compile } from './compile.ts';
+import { ingressOfFiles } from './ingress/options.ts';
+import { unsendable } from './result.ts';
+
+const times = <T>(length: number, make: (index: number) => T): T[] => Array.from({ length }, (_, index) => make(index));
+const snippet = (key: string, count: number, make: (index: number) => string) =>
+  nginxIngress('a', { [`${key}-snippet`]: times(count, make).join('\n') });
+const { directives, locations, backends } = snippetLimits;
+const mock = (name: string) => ({ name, kind: 'Mock', rules: [] });
+const server = (rules: unknown[]) => object('HTTPServer', 'a', { port: 8000, rules });
+const proxy = (pools: unknown[]) => pipeline('a', [{ name: 'proxy', kind: 'Proxy', pools }]);
+const servers = (count: number) => times(count, (i) => ({ url: `http://server-${i}.test` }));
+const toApp = (count: number) => Object.fromEntries(times(count, (i) => [`/p${i}`, 'app']));
+
+it.each([
+  ['redirects', snippet('configuration', directives, (i) => `rewrite ^/o${i}$ /n${i} permanent;`)],
+  ['variables', snippet('configuration', directives, (i) => `set $v${i} a;`)],
+  ['conditions', snippet('configuration', directives / 2, (i) => `if ($uri = /o${i}) { return 301 /n; }`)],
+  ['response headers', snippet('configuration', directives, (i) => `more_set_headers "X-${i}: a";`)],
+  ['added headers', snippet('configuration', directives, (i) => `add_header X-${i} a;`)],
+  ['request headers', snippet('configuration', directives, (i) => `proxy_set_header X-${i} a;`)],
+  ['denied addresses', snippet('configuration', directives, (i) => `deny 10.0.${i >> 8}.${i & 255};`)],
+  [
+    'mixed address rules',
+    snippet('server', directives, (i) => `${i % 2 ? 'allow' : 'deny'} 10.0.${i >> 8}.${i & 255};`),
+  ],
+  ['locations', snippet('server', locations, (i) => `location /l${i} { return 301 /n; }`)],
+  ['backends', snippet('server', backends, (i) => `location /l${i} { proxy_pass http://s${i}.example.com; }`)],
+  [
+    'rules and hosts',
+    server(
+      times(1000, (i) => ({ hosts: [{ value: `a${i}.test` }, { value: `b${i}.test` }], paths: [{ backend: 'p' }] })),
+    ),
+  ],
+  ['paths', server([{ paths: times(2000, (i) => ({ path: `/p${i}`, backend: 'p' })) }])],
+  ['regular expressions', server([{ paths: times(1000, (i) => ({ pathRegexp: `^/p${i}$`, backend: 'p' })) }])],
+  [
+    'filters and nodes',
+    pipeline(
+      'a',
+      times(128, (i) => mock(`m${i}`)),
+      { flow: times(256, (i) => ({ filter: `m${i % 128}`, alias: `n${i}` })) },
+    ),
+  ],
+  [
+    'pools',
+    proxy(times(64, (i) => ({ servers: servers(1), ...(i > 0 && { filter: { headers: { a: { exact: `${i}` } } } }) }))),
+  ],
+  ['servers', proxy([{ servers: servers(1000) }])],
+  ['paths of an Ingress', ingress('a', { rules: [hostRule('a.test', toApp(2000))] })],
+  ['rules of an Ingress', ingress('a', { rules: times(1000, (i) => hostRule(`h${i}.test`, toApp(2))) })],
+])('accepts as many %s as the page of limits states', (_, document) => {
+  const documents = [...service('app', 1), pipeline('p', [mock('m')]), document];
+  const nginx = { ...noNginxClass, className: 'nginx', snippets: true };
+  const { diagnostics, upserts } = compile(
+    documents.flatMap((one) => readDocument(one, '').objects),
+    { portMode: 'files', ingress: { ...ingressOfFiles, externalNames: true, nginx } },
+  );
+  const found = [...[...diagnostics.values()].flat(), ...upserts.flatMap((unit) => unsendable(unit) ?? [])];
+  expect(found.filter(({ severity }) => severity === 'error').map(({ message }) => message)).toEqual([]);
+});
