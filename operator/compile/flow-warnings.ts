@@ -1,7 +1,8 @@
 // Warns about filters of a Pipeline or GlobalFilter that never run, or that can only refuse a request when a server
-// already has it. The pipeline is served anyway.
+// already has it, or that read a namespace which no node has. The pipeline is served anyway.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { nearest } from '#proxy/primitives/nearest.ts';
 import type { FlowContent } from './flow.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
 import type { Place } from './references.ts';
@@ -18,7 +19,9 @@ interface Pipeline {
 }
 
 export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object, path }: Place): Diagnostic[] {
-  const visited = Map.groupBy(walkFlow(flow, filters, stage === 'after' ? facts.served : 0), ({ name }) => name);
+  const all = walkFlow(flow, filters, stage === 'after' ? facts.served : 0);
+  const visited = Map.groupBy(all, ({ name }) => name);
+  const namespaces = new Set(['DEFAULT', ...all.map(({ namespace }) => namespace)]);
   return names.flatMap((name, index) => {
     const at = `${path}.filters[${index}]`;
     const visits = visited.get(name);
@@ -28,12 +31,30 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
         : `filter ${name} never runs, because \`flow\` does not name it; add \`{filter: ${name}}\` to \`flow\``;
       return [diagnostic('FilterNeverRuns', object, at, message)];
     }
-    if (!visits.every(isLateGuard)) return [];
+    // An `afterPipeline` also sees the namespaces of the routes' pipelines.
+    const unknown = stage === 'after' ? [] : unknownNamespaces(filters.get(name), namespaces, { object, path: at });
+    if (!visits.every(isLateGuard)) return unknown;
     const remedy = stage === 'after' ? 'move it to `beforePipeline`' : 'run it before the filter that calls the server';
     const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
-    return [diagnostic('FilterRefusesTooLate', object, at, message)];
+    return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
   });
 }
+
+function unknownNamespaces(
+  filter: KnownFilter | undefined,
+  known: ReadonlySet<string>,
+  { object, path }: Place,
+): Diagnostic[] {
+  const unknown = (filter?.schema.namespacesRead?.(filter.spec) ?? []).filter(([, namespace]) => !known.has(namespace));
+  return unknown.slice(0, maxUnknown).map(([field, namespace]) => {
+    const near = nearest(namespace, known);
+    const remedy = near === null ? 'set it as `namespace` of a node in `flow`' : `did you mean ${near}?`;
+    const message = `no node of this pipeline runs in the namespace ${namespace.slice(0, 80)}, so it is empty unless an earlier pipeline fills it; ${remedy}`;
+    return diagnostic('SuspiciousValue', object, `${path}.${field}`, message);
+  });
+}
+
+const maxUnknown = 4;
 
 /** A guard between two servers protects the second. A guard of packets also protects the broker, which acts last. */
 function isLateGuard({ filter, facts: known, serverFollows }: Visit): boolean {

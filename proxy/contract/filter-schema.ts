@@ -116,6 +116,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly counts?: (spec: Readonly<Record<string, unknown>>) => boolean;
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
   readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];
+  /** Namespaces of the flow whose requests or responses it reads. A warning names those that the flow lacks. */
+  readonly namespacesRead?: (spec: z.infer<S>) => [path: string, namespace: string][];
   /**
    * Checks what a field, such as `basicAuth.users`, takes from a Secret, a ConfigMap or a file. The unit is sent anyway,
    * so `create` must throw for an invalid value. Proxies then keep their previous version.

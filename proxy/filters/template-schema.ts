@@ -5,6 +5,8 @@ import { nearest } from '#proxy/primitives/nearest.ts';
 import { TemplateError } from '#proxy/template/errors.ts';
 import { compileTemplate } from '#proxy/template/template.ts';
 import type { Node } from '#proxy/template/tree.ts';
+import { fieldsOf } from '#proxy/template/uses.ts';
+import { mistakesIn } from './template-mistakes.ts';
 
 const delimiters = {
   leftDelim: text('Opening delimiter of actions; the default is `{{`.', 16).optional(),
@@ -28,8 +30,11 @@ type Findings = [path: string, message: string, code?: 'SuspiciousValue'][];
 export function checkTemplate(spec: TemplateSpec, fields: readonly string[] = []): Findings {
   if (spec.template === undefined) return [];
   try {
-    const { root } = compileTemplate(spec.template, spec).tree;
-    return [...new Set(printedFields(root, spec.template))].flatMap((name) => misspelt(name, fields));
+    const { tree } = compileTemplate(spec.template, spec);
+    return [
+      ...mistakesIn(tree, fields).map((message): Findings[number] => ['template', message, 'SuspiciousValue']),
+      ...[...new Set(printedFields(tree.root, spec.template))].flatMap((name) => misspelt(name, fields)),
+    ];
   } catch (error) {
     if (error instanceof TemplateError) return [['template', error.message]];
     throw error;
@@ -80,4 +85,22 @@ export function checkSource(
 
 export function checkRequiredTemplate(spec: TemplateSpec): Findings {
   return (spec.template ?? '') === '' ? [['template', '`template` is required']] : checkTemplate(spec);
+}
+
+export function namespacesRead(
+  spec: TemplateSpec & { readonly sourceNamespace?: string | undefined },
+): [path: string, namespace: string][] {
+  const { template = '', sourceNamespace = '' } = spec;
+  if (sourceNamespace !== '') return [['sourceNamespace', sourceNamespace]];
+  if (!/\.re(?:quests|sponses)\./.test(template)) return [];
+  try {
+    const names = fieldsOf(compileTemplate(template, spec).tree).flatMap(({ names: [first, second], fromRoot }) =>
+      fromRoot && (first === 'requests' || first === 'responses') ? (second ?? []) : [],
+    );
+    return Array.from(new Set(names), (name) => ['template', name]);
+  } catch (error) {
+    // `checkTemplate` reports it.
+    if (error instanceof TemplateError) return [];
+    throw error;
+  }
 }

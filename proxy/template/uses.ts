@@ -1,12 +1,14 @@
 // Finds the fields that a template reads, so that bodies are only read if a template uses them.
 
-import type { Node, Operand, Pipeline, Tree } from './tree.ts';
+import type { Command, Node, Operand, Pipeline, Tree } from './tree.ts';
 
 /** `.requests.a.Body` is `['requests', 'a', 'Body']`. */
 export interface FieldUse {
   readonly names: readonly string[];
   /** False if the start of the path is only known at run time, as inside `range`. */
   readonly fromRoot: boolean;
+  /** Offset in the source. */
+  readonly at: number;
 }
 
 export function fieldsOf({ root, defined }: Tree): FieldUse[] {
@@ -14,6 +16,23 @@ export function fieldsOf({ root, defined }: Tree): FieldUse[] {
   nodes(root, uses, { dot: true, dollar: true });
   for (const body of defined.values()) nodes(body, uses, { dot: false, dollar: false });
   return uses;
+}
+
+/** All commands, also those in blocks and parentheses. */
+export function commandsOf({ root, defined }: Tree): Command[] {
+  return [root, ...defined.values()].flat().flatMap(commandsInNode);
+}
+
+function commandsInNode(node: Node): Command[] {
+  const own = 'pipeline' in node && node.pipeline !== null ? commandsIn(node.pipeline) : [];
+  return 'body' in node ? [...own, ...[...node.body.nodes, ...node.body.otherwise].flatMap(commandsInNode)] : own;
+}
+
+function commandsIn({ commands }: Pipeline): Command[] {
+  const operands = commands
+    .flatMap((command) => command.operands)
+    .map((one) => (one.kind === 'chain' ? one.base : one));
+  return [...commands, ...operands.flatMap((one) => (one.kind === 'pipeline' ? commandsIn(one.pipeline) : []))];
 }
 
 /** Whether `.` and `$` are the data that the template was called with. */
@@ -37,9 +56,9 @@ function pipeline({ commands }: Pipeline, uses: FieldUse[], place: Place): void 
 
 function operand(one: Operand, uses: FieldUse[], place: Place): void {
   if (one.kind === 'pipeline') pipeline(one.pipeline, uses, place);
-  if (one.kind === 'field') uses.push({ names: one.names, fromRoot: place.dot });
-  if (one.kind === 'variable') uses.push({ names: one.names, fromRoot: one.slot === 0 && place.dollar });
+  if (one.kind === 'field') uses.push({ names: one.names, fromRoot: place.dot, at: one.at });
+  if (one.kind === 'variable') uses.push({ names: one.names, fromRoot: one.slot === 0 && place.dollar, at: one.at });
   if (one.kind !== 'chain') return;
-  uses.push({ names: one.names, fromRoot: false });
+  uses.push({ names: one.names, fromRoot: false, at: one.at });
   operand(one.base, uses, place);
 }

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { requiredText } from '#proxy/primitives/fields.ts';
-import { checkRequiredTemplate, templateFields } from '../template-schema.ts';
+import { checkRequiredTemplate, namespacesRead, templateFields } from '../template-schema.ts';
 
 export const dataBuilderSchema = defineFilterSchema({
   kind: 'DataBuilder',
@@ -21,5 +21,6 @@ export const dataBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  namespacesRead,
   check: checkRequiredTemplate,
 });

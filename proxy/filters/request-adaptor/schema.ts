@@ -6,7 +6,7 @@ import { list, regexpField, text } from '#proxy/primitives/fields.ts';
 import { codingFields, checkCoding } from '../coding-schema.ts';
 import { headerEditSchema } from '../header-edit-schema.ts';
 import { signerFields } from '../signer-schema.ts';
-import { checkTemplate, templateFields } from '../template-schema.ts';
+import { checkTemplate, namespacesRead, templateFields } from '../template-schema.ts';
 import { checkGroups, hostField } from '../url-schema.ts';
 
 const prefix = (description: string) =>
@@ -81,6 +81,7 @@ export const requestAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  namespacesRead,
   check(stated) {
     const { sign } = stated;
     const findings = [...checkCoding(stated), ...checkTemplate(stated, Object.keys(changes))];

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { text } from '#proxy/primitives/fields.ts';
-import { checkSource, templateFields } from '../template-schema.ts';
+import { checkSource, namespacesRead, templateFields } from '../template-schema.ts';
 
 export const requestBuilderSchema = defineFilterSchema({
   kind: 'RequestBuilder',
@@ -20,5 +20,6 @@ export const requestBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  namespacesRead,
   check: (spec) => checkSource(spec, ['method', 'url', 'headers', 'body', 'formData']),
 });

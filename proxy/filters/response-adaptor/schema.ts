@@ -5,7 +5,7 @@ import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { text } from '#proxy/primitives/fields.ts';
 import { codingFields, checkCoding } from '../coding-schema.ts';
 import { headerEditSchema } from '../header-edit-schema.ts';
-import { checkTemplate, templateFields } from '../template-schema.ts';
+import { checkTemplate, namespacesRead, templateFields } from '../template-schema.ts';
 
 /** The fields that a template may state too. */
 const changes = {
@@ -38,5 +38,6 @@ export const responseAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  namespacesRead,
   check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, Object.keys(changes))],
 });

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
 import { text } from '#proxy/primitives/fields.ts';
-import { checkSource, templateFields } from '../template-schema.ts';
+import { checkSource, namespacesRead, templateFields } from '../template-schema.ts';
 
 export const responseBuilderSchema = defineFilterSchema({
   kind: 'ResponseBuilder',
@@ -19,5 +19,6 @@ export const responseBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  namespacesRead,
   check: (spec) => checkSource(spec, ['statusCode', 'headers', 'body']),
 });

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/contract/filter-schema.ts';
-import { checkRequiredTemplate, templateFields } from '../template-schema.ts';
+import { checkRequiredTemplate, namespacesRead, templateFields } from '../template-schema.ts';
 
 /** Results that a template can choose. */
 export const builtResults: readonly string[] = Array.from({ length: 10 }, (_, n) => `result${n}`);
@@ -17,5 +17,6 @@ export const resultBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   inactive: [],
+  namespacesRead,
   check: checkRequiredTemplate,
 });

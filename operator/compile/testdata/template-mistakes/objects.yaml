@@ -11,3 +11,12 @@ spec:
     - {name: none, kind: DataBuilder, dataKey: a}
     - {name: both, kind: RequestBuilder, sourceNamespace: a, template: "body: a"}
     - {name: open, kind: ResultBuilder, template: "<% if .a %>result1", leftDelim: "<%", rightDelim: "%>"}
+---
+# A template that is valid is served, with a warning for a field or a namespace that does not exist.
+kind: Pipeline
+metadata: {name: names}
+spec:
+  flow: [{filter: copy, namespace: users}, {filter: build}]
+  filters:
+    - {name: copy, kind: RequestBuilder, sourceNamespace: DEFAULT}
+    - {name: build, kind: ResponseBuilder, template: "body: {{ .requests.user.Host }} {{ .requests.users.Hots }}"}
