@@ -31,7 +31,6 @@ import { idleTimeoutMs } from '#proxy/upstream/pool.ts';
 import { webhookBounds } from '#operator/admission/server.ts';
 import { defaultTimeout } from '#operator/compile/ingress/backends.ts';
 import { mostMembers } from '#operator/compile/ingress/hosts.ts';
-import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
 import { purgeLimits } from '#operator/purge/messages.ts';
 import { httpServerSchema, mostHosts, mostRules } from '#operator/resources/http-server.ts';
 import { pipelineKind } from '#operator/resources/pipeline.ts';
@@ -49,6 +48,7 @@ import { functionRows } from './function-limits.ts';
 import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
 import { sidecarRows } from './sidecar-limits.ts';
+import { snippetRows } from './snippet-limits.ts';
 import { wasmRows } from './wasm-limits.ts';
 import { gatewayRows } from './gateway-limits.ts';
 import { tenancyRows } from './tenancy-limits.ts';
@@ -447,20 +447,7 @@ function objects(): Row[] {
       none,
       all,
     ],
-    [
-      'directives of a snippet; nested blocks; blocks with settings; backends',
-      [snippetLimits.directives, snippetLimits.depth, snippetLimits.locations, snippetLimits.backends]
-        .map(count)
-        .join('; '),
-      none,
-      'the paths of the Ingress answer 503',
-    ],
-    [
-      'characters of a snippet; blocks with settings times the arguments of all directives; compiled size, which triples if a `rewrite` searches the location again',
-      `${count(snippetLimits.length)}; ${count(snippetLimits.copiedWords)}; ${size(maxUnitBytes)}`,
-      none,
-      'the paths of the Ingress answer 503',
-    ],
+    ...snippetRows,
     [
       '`tls` entries of an Ingress; hosts in all entries',
       `${count(ingressBounds.tls)}; ${count(ingressBounds.tlsHosts)}`,

@@ -11,8 +11,8 @@ import { fleetInput } from './fleet.ts';
 import type { CellKind, Reader } from './graph.ts';
 import { find, objects, type Parsed } from './inputs.ts';
 import { compileMqttPort } from './mqtt-port.ts';
-import { pipelineStateCell } from './pipelines.ts';
-import type { Place } from './references.ts';
+import { pipelineCell, pipelineStateCell } from './pipelines.ts';
+import { hasErrors, type Place } from './references.ts';
 import { shortNameWarning } from './short-names.ts';
 import { reachOf } from './tenancy/servers.ts';
 import { optionalText } from './values.ts';
@@ -58,7 +58,9 @@ export function mqttBackend(
   const fault =
     parsed === null
       ? `does not exist; create it or correct the name${enable}`
-      : 'has errors or another class; correct it';
+      : parsed.diagnostics.length === 0
+        ? 'has another class; correct it'
+        : hasErrors(parsed.diagnostics);
   const message = `MQTTProxy ${object.namespace}/${name} ${fault}`;
   return { pipeline: null, diagnostics: [diagnostic('MQTTProxyNotFound', object, path, message)] };
 }
@@ -101,11 +103,12 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
     service.pipelines[when.packetType] = `pipeline/${key}`;
     const state = read.get(pipelineStateCell, `Pipeline/${key}`);
     if (state === 'sound') continue;
-    const [code, fault, remedy] =
+    const effect = `, so ${when.packetType} packets are refused`;
+    const [code, fault] =
       state === 'missing'
-        ? (['PipelineNotFound', 'does not exist', 'create it or correct the name'] as const)
-        : (['PipelineInvalid', 'has errors', 'correct them'] as const);
-    const message = `Pipeline ${key} ${fault}, so ${when.packetType} packets are refused; ${remedy}`;
+        ? (['PipelineNotFound', `does not exist${effect}; create it or correct the name`] as const)
+        : (['PipelineInvalid', hasErrors(read.get(pipelineCell, `Pipeline/${key}`).diagnostics, effect)] as const);
+    const message = `Pipeline ${key} ${fault}`;
     found.push(diagnostic(code, origin, `spec.rules[${index}].pipeline`, message));
   }
   if (spec.store === undefined) return service;

@@ -36,6 +36,14 @@ export interface NamedService {
 
 type Resolved<T> = { readonly found: T } | { readonly missing: Diagnostic };
 
+/** Continues a sentence about an object that is referred to, so that its reader need not look the error up. */
+export function hasErrors(diagnostics: readonly Diagnostic[], effect = ''): string {
+  const first = diagnostics.find(({ severity }) => severity === 'error');
+  const quoted =
+    first === undefined ? '' : `, starting with ${first.path === '' ? 'this' : first.path}: ${first.message}`;
+  return `has errors${effect}; correct them${quoted}`;
+}
+
 /** The Filter object that `filterRef` names. */
 export function filterNamed(read: Reader, name: string, place: Place): Resolved<Parsed<'Filter'>> {
   const { object, path } = place;
@@ -45,7 +53,7 @@ export function filterNamed(read: Reader, name: string, place: Place): Resolved<
     return { missing: diagnostic('FilterRefNotFound', object, path, message) };
   }
   if (filter.object === null) {
-    const message = `Filter ${object.namespace}/${name} has errors; correct them`;
+    const message = `Filter ${object.namespace}/${name} ${hasErrors(filter.diagnostics)}`;
     return { missing: diagnostic('FilterRefNotFound', object, path, message) };
   }
   return { found: filter };

@@ -21,7 +21,9 @@ import { mqttBackend } from './mqtt-proxy.ts';
 import { attach } from './listeners.ts';
 import {
   type GlobalFilterState,
+  globalFilterCell,
   globalFilterStateCell,
+  pipelineCell,
   pipelineStateCell,
   type PipelineState,
   poolPipeline,
@@ -33,6 +35,7 @@ import { lostHosts } from './tenancy/hosts.ts';
 import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { tenantsFormat, withTenantsFormat } from './tenancy/log-formats.ts';
 import { compileTracing } from './tracing.ts';
+import { hasErrors } from './references.ts';
 
 /** Key: the HTTPServer's object key. */
 export const serverCell: CellKind<Output> = {
@@ -246,7 +249,7 @@ function backendOf(
       return { ...closed, diagnostics: [diagnostic('PipelineNotFound', source.origin, `${at}.backend`, message)] };
     }
     case 'refused': {
-      const message = `${pipeline} has errors; correct them`;
+      const message = `${pipeline} ${hasErrors(read.get(pipelineCell, `Pipeline/${namespace}/${path.backend}`).diagnostics)}`;
       return { ...closed, diagnostics: [diagnostic('PipelineInvalid', source.origin, `${at}.backend`, message)] };
     }
     default:
@@ -260,13 +263,14 @@ function globalFilterOf(
   { origin }: Source,
 ): { readonly open: boolean; readonly state: GlobalFilterState | null; readonly diagnostics: readonly Diagnostic[] } {
   if (globalFilter === '') return { open: true, state: null, diagnostics: [] };
-  const state = read.get(globalFilterStateCell, `GlobalFilter/${origin.namespace}/${globalFilter}`);
+  const key = `GlobalFilter/${origin.namespace}/${globalFilter}`;
+  const state = read.get(globalFilterStateCell, key);
   if (state.state === 'sound') return { open: true, state, diagnostics: [] };
   const title = `GlobalFilter ${origin.namespace}/${globalFilter}`;
   const message =
     state.state === 'missing'
       ? `${title} does not exist; create it or correct the name`
-      : `${title} has errors; correct them`;
+      : `${title} ${hasErrors(read.get(globalFilterCell, key).diagnostics)}`;
   return {
     open: false,
     state: null,

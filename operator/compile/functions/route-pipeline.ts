@@ -10,6 +10,7 @@ import type { Reader } from '../graph.ts';
 import { find } from '../inputs.ts';
 import { compilePipeline, pipelineCell } from '../pipelines.ts';
 import { isTooLarge, sizeFinding } from '../unit-size.ts';
+import { hasErrors } from '../references.ts';
 
 export interface RoutePipeline extends Output {
   /** Null if the route answers 503. */
@@ -56,13 +57,14 @@ function pipelineBefore(read: Reader, name: string, { origin }: Source): Before 
     const message = `${title} does not exist, so the route answers 503; create it or correct the name`;
     return diagnostic('PipelineNotFound', origin, referencePath, message);
   }
-  const [made] = read.get(pipelineCell, `Pipeline/${origin.namespace}/${name}`).units;
+  const { units, diagnostics } = read.get(pipelineCell, `Pipeline/${origin.namespace}/${name}`);
+  const [made] = units;
   if (made?.unit.kind !== 'pipeline') {
     return diagnostic(
       'PipelineInvalid',
       origin,
       referencePath,
-      `${title} has errors, so the route answers 503; correct them`,
+      `${title} ${hasErrors(diagnostics, ', so the route answers 503')}`,
     );
   }
   const end = earlyEnd(made.unit.content.flow);

@@ -12,6 +12,7 @@ import type { Group } from '../group.ts';
 import { find, objects, type Parsed } from '../inputs.ts';
 import { clientCertificateCell } from './client-certificate.ts';
 import { type Mtls, trustCell } from './policy-trust.ts';
+import { hasErrors } from '../references.ts';
 
 export interface PolicyClaim {
   /** Name of the policy. */
@@ -51,8 +52,11 @@ export function backendTlsOf(
     if (stray === undefined) return null;
     return { closed: `BackendTLSPolicy ${namespace}/${stray.name} may be meant for it; correct its \`targetRefs\`` };
   }
-  const { mtls } = read.get(trustCell, `${namespace}/${chosen.name}`);
-  if (mtls === null) return { closed: `BackendTLSPolicy ${namespace}/${chosen.name} has errors; correct them` };
+  const { mtls, diagnostics } = read.get(trustCell, `${namespace}/${chosen.name}`);
+  if (mtls === null) {
+    const own = find(read, 'BackendTLSPolicy', namespace, chosen.name)?.diagnostics ?? [];
+    return { closed: `BackendTLSPolicy ${namespace}/${chosen.name} ${hasErrors([...own, ...diagnostics])}` };
+  }
   const client = gateway === '' ? null : read.get(clientCertificateCell, gateway);
   if (client === null) return { mtls };
   if ('reason' in client) return { closed: `the client certificate of Gateway ${gateway} is invalid; correct it` };

@@ -16,7 +16,7 @@ import { externalTarget } from '../ingress/external-name.ts';
 import { ingressOptions } from '../ingress/options.ts';
 import { find } from '../inputs.ts';
 import { pipelineCell } from '../pipelines.ts';
-import { serviceInCluster } from '../references.ts';
+import { hasErrors, serviceInCluster } from '../references.ts';
 import { backendTlsOf } from './backend-tls.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -202,9 +202,10 @@ function pipelineBackend(read: Reader, name: string, use: BackendUse): Backend {
     const message = `${title} does not exist; create it or correct the name`;
     return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, path, message));
   }
-  const [made] = read.get(pipelineCell, `Pipeline/${route.namespace}/${name}`).units;
+  const { units, diagnostics } = read.get(pipelineCell, `Pipeline/${route.namespace}/${name}`);
+  const [made] = units;
   if (made?.unit.kind !== 'pipeline') {
-    const message = `${title} has errors; correct them`;
+    const message = `${title} ${hasErrors(diagnostics)}`;
     return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, path, message));
   }
   const source = { origin: { kind: 'Pipeline', namespace: route.namespace, name }, inputs: made.inputs };

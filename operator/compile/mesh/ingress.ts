@@ -4,9 +4,9 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Reader } from '../graph.ts';
-import type { Place } from '../references.ts';
+import { hasErrors, type Place } from '../references.ts';
 import { meshService } from './claims.ts';
-import { meshPipeline } from './target.ts';
+import { meshPipeline, targetCell } from './target.ts';
 
 interface MeshBackend {
   /** Null if the path answers 503. */
@@ -22,6 +22,6 @@ export function meshBackend(read: Reader, name: string, { object, path }: Place)
   const message =
     holder === undefined
       ? `no ServiceMesh in namespace ${namespace} has the service ${name}; add it or correct the name, and in a cluster set the chart's \`mesh.enabled\``
-      : `the service ${name} of ServiceMesh ${namespace}/${holder} has errors; correct them`;
+      : `the service ${name} of ServiceMesh ${namespace}/${holder} ${hasErrors(read.get(targetCell, `${namespace}/${name}`).findings.map((one) => ({ ...one, path: '' })))}`;
   return { pipeline, diagnostics: [diagnostic('MeshBackendNotServed', object, path, message)] };
 }

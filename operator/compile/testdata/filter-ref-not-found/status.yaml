@@ -18,4 +18,6 @@ Pipeline/default/elsewhere:
 Pipeline/default/refused:
   conditions: Accepted, ResolvedRefs False FilterRefNotFound, Programmed False Refused
   findings:
-    - 'error FilterRefNotFound spec.filters[0].filterRef.name: Filter default/broken has errors; correct them'
+    - >-
+      error FilterRefNotFound spec.filters[0].filterRef.name: Filter default/broken has errors; correct them, starting
+      with spec.kind: there is no filter kind "Prxoy"; did you mean `Proxy`?
