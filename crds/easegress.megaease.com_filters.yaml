@@ -1419,7 +1419,7 @@ spec:
                         maxLength: 8192
                         description: Header value.
                 steps:
-                  maxItems: 2048
+                  maxItems: 32768
                   type: array
                   items:
                     type: object
@@ -1436,7 +1436,7 @@ spec:
                         description: Conditions, all of which must hold.
                         x-kubernetes-list-type: atomic
                       do:
-                        maxItems: 256
+                        maxItems: 32768
                         type: array
                         items:
                           type: object

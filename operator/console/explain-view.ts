@@ -1,6 +1,8 @@
 // What would happen to a request, without the parts that tell of objects which the viewer may not get.
 
 import { z } from 'zod';
+import type { StatesPage } from '#proxy/contract/live-state.ts';
+import { askStates } from '#operator/peers/fleet-states.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { explainWhy } from '#operator/why/explain.ts';
 import type { WhyAnswer, WhyStep } from '#operator/why/types.ts';
@@ -8,6 +10,7 @@ import type { ExplainResult, ObjectRef } from './api.ts';
 import { maySee } from './catalogue.ts';
 import { findingOf } from './listing.ts';
 import { Refusal } from './refusal.ts';
+import { stateText } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 
 export const explainBody = z.object({
@@ -18,6 +21,7 @@ export const explainBody = z.object({
 });
 
 const hiddenAnswer = 'The request goes to an object that you may not get.';
+const troubledAnswer = 'The request reaches a pipeline, but proxies report problems on its way.';
 
 export async function explainRequest(context: ViewContext, body: z.infer<typeof explainBody>): Promise<ExplainResult> {
   const { control, loadRouter, portOffset, rights } = context;
@@ -58,11 +62,14 @@ export async function explainRequest(context: ViewContext, body: z.infer<typeof 
       object,
     }));
   const omitted = { label: `${best.routesOmitted} more routes`, taken: false, reason: 'not listed', object: null };
+  const live = isOwn(best) && best.steps.some(runs) ? await askStates(control.askFleet) : null;
+  const steps = best.steps.map((step) => (live !== null && runs(step) ? withStates(context, step, live) : step));
+  const isTroubled = best.isServed && steps.some((step) => runs(step) && !step.isOk);
   return {
-    answer: summaryOf(best),
+    answer: isTroubled ? troubledAnswer : summaryOf(best),
     status: isOwn(best) ? best.status : null,
     rules: [...routes, ...(best.routesOmitted > 0 && isOwn(best) ? [omitted] : []), ...rivals, ...claims],
-    steps: best.steps.flatMap((step) => {
+    steps: steps.flatMap((step) => {
       if (step.layer === 'listener') return stepOf(context, { ...step, details: elsewhere });
       return isOwn(best) ? stepOf(context, step) : [];
     }),
@@ -70,6 +77,23 @@ export async function explainRequest(context: ViewContext, body: z.infer<typeof 
       .filter(({ object }) => rights.object(object))
       .map((one) => ({ ...findingOf(one, control.store.get(keyOf(one.object))), object: one.object })),
   };
+}
+
+function runs({ layer, unit }: WhyStep): boolean {
+  return unit !== '' && (layer === 'pipeline' || layer === 'upstream');
+}
+
+/** The states name servers, so they go into the details, which need the right to see those. */
+function withStates(context: ViewContext, step: WhyStep, { states, proxies, truncated }: StatesPage): WhyStep {
+  const problems = states.filter(({ unit, degraded }) => degraded && unit === step.unit);
+  if (problems.length > 0) {
+    const details = [...step.details, ...problems.map((state) => stateText(context, state, proxies))];
+    return { ...step, isOk: false, text: `${step.text} Proxies report problems with it.`, details };
+  }
+  if (step.layer !== 'upstream' || !step.isOk) return step;
+  const isKnown = proxies > 0 && !truncated;
+  const state = isKnown ? 'No proxy reports a problem with them.' : 'Their live state is unknown.';
+  return { ...step, text: `${step.text} ${state}` };
 }
 
 function stepOf({ catalogue, rights }: ViewContext, step: WhyStep): ExplainResult['steps'] {

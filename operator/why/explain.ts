@@ -6,7 +6,6 @@ import type { AnyUnit, Origin } from '#proxy/contract/units.ts';
 import { ipVersion } from '#proxy/primitives/ip.ts';
 import {
   askListeners,
-  concernedObjects,
   headerOf,
   hostOf,
   isServed,
@@ -17,6 +16,7 @@ import {
 } from '#operator/commands/explain/request.ts';
 import { claimingKinds, claimsByObject } from '#operator/commands/explain/host-claims.ts';
 import { publicPortsOf } from '#operator/commands/explain/public-ports.ts';
+import { routeFindings } from '#operator/commands/explain/route-findings.ts';
 import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
@@ -28,7 +28,7 @@ export interface WhyKit {
   readonly compiler: Pick<Compiler, 'units' | 'diagnostics'>;
   readonly compiling: CompilerOptions;
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
-  readonly store: { list(kind: string): readonly RawObject[] };
+  readonly store: { list(kind: string): readonly RawObject[]; get(key: string): RawObject | undefined };
   readonly loadRouter: LoadRouter;
   /** What the proxy in this process adds to all ports. A URL may then name either port. */
   readonly portOffset?: number;
@@ -81,20 +81,20 @@ function requestOf(question: WhyQuestion): Request | { bad: BadInput } {
 
 function answerOf(kit: WhyKit, answer: ListenerAnswer): WhyAnswer {
   const units = kit.compiler.units();
-  const steps = stepsOf(answer, units);
-  const objects = steps.flatMap((step) => step.objects);
   return {
     url: answer.url,
     isServed: isServed(answer),
     status: answer.status,
     summary: summaryOf(answer),
-    steps,
+    steps: stepsOf(answer, units),
     routes: answer.routes.map((route) => ({ ...route, objects: originsOf(units, [route.rule]) })),
     routesOmitted: answer.routesOmitted,
     rivals: answer.rivals.map((owner) => ({ owner, objects: originsOf(units, [owner]) })),
-    findings: [...concernedObjects(objects.map(keyOf), (key) => findingsOf(kit, key))].flatMap((key) =>
-      findingsOf(kit, key),
-    ),
+    findings: routeFindings(answer, {
+      units,
+      objectOf: (key) => kit.store.get(key),
+      findingsOf: (key) => findingsOf(kit, key),
+    }),
   };
 }
 

@@ -65,7 +65,7 @@ export interface WhyAnswer {
   /** Routes that the list leaves out, because there are too many. */
   readonly routesOmitted: number;
   readonly rivals: readonly WhyRival[];
-  /** Of the objects in `steps`. */
+  /** Those that concern the selected route or, without one, the objects that have the host. */
   readonly findings: readonly Diagnostic[];
 }
 

@@ -31,6 +31,17 @@ it('adds up the threads, and forgets a server a minute after its last failure', 
   expect(states()).toEqual([]);
 });
 
+it('shows one failed connection until the server answers', () => {
+  const { thread, states, seconds } = start();
+  const tally = thread();
+  tally.failed('upstream/a', 'b:1', new ProxyError('ConnectFailed', 'refused'));
+  seconds(1);
+  expect(states()).toEqual(['server b:1: its last request failed 0 s ago (ConnectFailed: refused)']);
+  tally.responded('upstream/a', 'b:1', 200);
+  seconds(1);
+  expect(states()).toEqual([]);
+});
+
 it('logs a lasting failure once a minute', () => {
   const { thread, seconds, lines } = start();
   const tally = thread();

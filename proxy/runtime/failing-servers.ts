@@ -55,11 +55,12 @@ export class FailingServers {
     this.expire(now);
     for (const history of this.histories.values()) {
       const counts = countsIfFailing(history);
-      if (counts === null) continue;
+      if (counts === null && !isUnreachable(history)) continue;
       const { upstream: unit, endpoint, failedAt } = history;
-      const share = endpoint === '' ? counts.failed : `${counts.failed} of ${counts.requests}`;
-      const seconds = Math.round((now - failedAt) / 1000);
-      const reason = `${share} requests failed in the last minute, the last ${seconds} s ago (${history.reason})`;
+      const share = endpoint === '' ? counts?.failed : `${counts?.failed} of ${counts?.requests}`;
+      const which =
+        counts === null ? 'its last request failed' : `${share} requests failed in the last minute, the last`;
+      const reason = `${which} ${Math.round((now - failedAt) / 1000)} s ago (${history.reason})`;
       const subject = endpoint === '' ? 'pool' : `server ${endpoint}`;
       yield { unit, kind: 'endpoint', subject, state: 'failing', degraded: true, reason };
     }
@@ -82,6 +83,13 @@ export class FailingServers {
       else history.buckets = history.buckets.filter(({ since }) => now - since < windowMs);
     }
   }
+}
+
+/** Someone who tries a route once should see why it failed, so one failed connection counts until a request succeeds. */
+function isUnreachable({ endpoint, reason, buckets }: History): boolean {
+  return (
+    endpoint !== '' && reason.startsWith('Connect') && buckets.every(({ failed, requests }) => failed === requests)
+  );
 }
 
 function countsIfFailing({ buckets }: History): { failed: number; requests: number } | null {

@@ -194,6 +194,23 @@ describe('configuration', () => {
     expect(rules.filter(({ taken }) => taken)).toMatchObject([{ label: expect.stringContaining('/echo') }]);
     expect(steps.at(-1)).toMatchObject({ layer: 'upstream', ok: true });
   });
+
+  it('shows the live state of the servers of a route, and no findings of other routes', async () => {
+    await expect
+      .poll(() => client.explain({ url: `localhost:${port}/down` }), soon)
+      .toMatchObject({
+        answer: expect.stringContaining('proxies report problems'),
+        steps: expect.arrayContaining([
+          expect.objectContaining({
+            ok: false,
+            details: [expect.any(String), expect.stringContaining('ConnectFailed')],
+          }),
+        ]),
+        findings: [],
+      });
+    const { findings } = await client.explain({ url: `localhost:${port}/typo` });
+    expect(findings).toMatchObject([{ code: 'PipelineNotFound', file: expect.stringMatching(/^all\.yaml:\d+$/) }]);
+  });
 });
 
 describe('traffic', () => {

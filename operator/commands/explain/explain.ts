@@ -13,11 +13,9 @@ import { awaitingSidecars, withAnnounced } from './announced.ts';
 import { askSidecars } from './mesh-call.ts';
 import {
   askListeners,
-  concernedObjects,
   headerOf,
   hostOf,
   isServed,
-  keyOfTitle,
   placeOf,
   waitsFor,
   type Explain,
@@ -29,6 +27,7 @@ import { judge } from '../judge.ts';
 import type { PlacedFinding } from '../placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from '../print.ts';
 import { publicPortsOf } from './public-ports.ts';
+import { routeFindings } from './route-findings.ts';
 import { debugAddresses, readStates } from '../read-debug.ts';
 import { readInput } from '../read-input.ts';
 import { stateLines } from '../state-lines.ts';
@@ -40,14 +39,14 @@ export const explainFields = {
   ip: settingField('127.0.0.1', 'address of the client').refine((text) => ipVersion(text) !== 0, 'an IP address'),
   from: z.string().default('').describe('service of the mesh that makes the request, such as orders or shop/orders'),
   debug: debugAddresses.describe(
-    'debug address of an operator such as 127.0.0.1:9092, to show open breakers, ejected servers, caches and limits',
+    'debug address of an operator such as 127.0.0.1:9092, to show failing servers, open breakers, caches and limits',
   ),
 };
 
 interface Answer extends ListenerAnswer {
   /** The existing hosts, listed when no owner has the requested one. */
   readonly hosts: readonly string[];
-  /** About the objects that take part. */
+  /** Those that concern the selected route or, without one, the objects that have the host. */
   readonly findings: readonly PlacedFinding[];
   /** With `--debug`: the live states on the path of the request. */
   readonly live?: StatesPage;
@@ -70,11 +69,18 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
     from === ''
       ? askListeners(all, request, explain)
       : askSidecars(all, { from, request, objects: input.objects }, explain);
+  const objects = new Map(input.objects.map((object) => [keyOf(object), object]));
+  const byObject = Map.groupBy(findings, ({ object }) => keyOf(object));
+  const sources = {
+    units,
+    objectOf: (key: string) => objects.get(key),
+    findingsOf: (key: string) => byObject.get(key) ?? [],
+  };
   const knowsSidecars = asked.cluster || live !== null;
   const shown = (knowsSidecars ? answers : answers.map(awaitingSidecars)).map((answer): Answer => ({
     ...answer,
     hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],
-    findings: concerned(answer, findings),
+    findings: routeFindings(answer, sources),
     ...onPath(answer, live),
   }));
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
@@ -118,21 +124,12 @@ export function readHeader(text: string): [name: string, value: string] {
   return header;
 }
 
-/** Findings of the objects behind the owner and the pipeline, and of those that these name: the fault may be there. */
-function concerned({ origins, pipeline }: Explanation, findings: readonly PlacedFinding[]): PlacedFinding[] {
-  const keys = origins.map(keyOfTitle);
-  const [, namespace, name] = pipeline?.name.split('/') ?? [];
-  if (name !== undefined) keys.push(`Pipeline/${namespace}/${name}`);
-  const byObject = Map.groupBy(findings, ({ object }) => keyOf(object));
-  const about = concernedObjects(keys, (key) => byObject.get(key) ?? []);
-  return findings.filter(({ object }) => about.has(keyOf(object)));
-}
-
 function textOf(answer: Answer, method: string, now: number): string {
   const { pipeline, before, after, functions = [] } = answer;
   const through = [before, pipeline?.name ?? null, after].filter((name) => name !== null);
+  const isTroubled = answer.live?.states.some(({ degraded }) => degraded) === true;
   const rows: (readonly [what: string, said: string | null])[] = [
-    ['answer', answer.answer],
+    ['answer', isTroubled ? `${answer.answer}, but proxies report the problems under "live"` : answer.answer],
     ['listener', answer.listener],
     ['owner', answer.owner === null ? null : `${answer.owner} (${answer.origins.join(', ')})`],
     ['TLS', certificateText(answer)],
@@ -167,7 +164,12 @@ function targetText({ pipeline, target }: Answer): string | null {
 }
 
 function liveLines({ live, pipeline }: Answer, now: number): string[] {
-  if (live === undefined || pipeline === null) return [];
+  if (pipeline === null) return [];
+  if (live === undefined) {
+    return pipeline.upstreams.length === 0
+      ? []
+      : ['unknown; add --debug with the debug port of the gateway to see whether the servers answer'];
+  }
   if (live.proxies === 0) return ['no proxy has reported'];
   const states = stateLines(live, now);
   return states.length === 0 ? ['no proxy reports a problem on this path'] : states;

@@ -1,7 +1,6 @@
 // What `easegress explain` and the console share: reading a request, and asking the router of each listener that could
 // receive it. The router is handed in, because this half of the product does not know the other one.
 
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { ExplainedUpstream, Explanation, Question } from '#proxy/contract/explanation.ts';
 import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import type { AnyUnit, Unit } from '#proxy/contract/units.ts';
@@ -128,17 +127,6 @@ function escapeUnicode(target: string): string {
 export function headerOf(text: string): [name: string, value: string] | null {
   const [, name, value] = /^([!#$%&'*+.^_`|~\w-]+):\s*(.*)$/.exec(text) ?? [];
   return name === undefined || value === undefined ? null : [name, value];
-}
-
-/** The keys of the given objects, and of those that their findings name: the fault may be there. */
-export function concernedObjects(
-  keys: readonly string[],
-  findingsOf: (key: string) => readonly Diagnostic[],
-): Set<string> {
-  const named = keys
-    .flatMap((key) => findingsOf(key))
-    .flatMap(({ message }) => message.match(/\b[A-Z][A-Za-z]+ [\w.-]+\/[\w.-]+/g) ?? []);
-  return new Set([...keys, ...named.map(keyOfTitle)]);
 }
 
 /** `Pipeline default/shop` has the key `Pipeline/default/shop`. */

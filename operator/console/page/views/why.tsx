@@ -112,7 +112,7 @@ function Explanation({ result: { answer, status, rules, steps, findings } }: { r
       <p class={`notice verdict ${isServed ? 'ok' : 'error'}`} role="status">
         {status !== null && <StatusCode status={status} />} <Prose text={answer} />
       </p>
-      <Findings title="Findings of these objects" findings={findings} />
+      <Findings title="Findings for this request" findings={findings} />
       <div class="columns uneven">
         {steps.length > 0 && (
           <Card title="Path through the gateway">
