@@ -125,10 +125,12 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
   'proxy/filters/wasm-host': {
     rooms: [
       'proxy/exchange',
+      'proxy/filters/decoded-body.ts',
       'proxy/filters/header-schema.ts',
       'proxy/filters/url-text.ts',
       'proxy/pipeline',
       'proxy/shared-data',
+      'proxy/template/errors.ts',
       'proxy/wasm',
       ...contract,
     ],

@@ -63,12 +63,13 @@ export class BufferBody implements RepeatableBody {
 /**
  * Reads a whole body of at most `limit` bytes. Over the limit (declared or counted) the body is cancelled and
  * `done` gets a PayloadTooLarge; a broken body gives its own cause. `done` is called once, maybe before this returns.
+ * Returns a function that gives up.
  */
 export function readWhole(
   body: Body,
   limit: number,
   done: (error: ProxyError | null, data: Buffer, trailers: HeaderList | null) => void,
-): void {
+): (cause: ProxyError) => void {
   const chunks: Buffer[] = [];
   const pieces = new Pieces();
   const account = body.account ?? null;
@@ -87,7 +88,7 @@ export function readWhole(
   };
   if (body.length > limit) {
     refuse(new ProxyError('PayloadTooLarge', `body is larger than ${limit} bytes`));
-    return;
+    return refuse;
   }
   body.start({
     chunk(data) {
@@ -110,6 +111,7 @@ export function readWhole(
       settle(cause, empty, null);
     },
   });
+  return refuse;
 }
 
 const empty = Buffer.alloc(0);

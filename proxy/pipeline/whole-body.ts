@@ -62,11 +62,25 @@ function whole(message: PipelineRequest | PipelineResponse, limit: number, done:
     return;
   }
   // Detach the body, so that nothing else uses it while it is read.
-  message.body = null;
-  readWhole(body, limit, (error, data, trailers) => {
+  const pending = 'status' in message ? new PendingBody(body.length, inUse) : null;
+  message.body = pending;
+  const giveUp = readWhole(body, limit, (error, data, trailers) => {
+    if (pending !== null) pending.giveUp = null;
     message.body = error === null ? new BufferBody(data, trailers) : new BrokenBody(body.length, error);
     done(error, data);
   });
+  if (pending !== null && message.body === pending) pending.giveUp = giveUp;
+}
+
+const inUse = new ProxyError('FilterFailed', 'a filter was still reading the body');
+
+/** Stands for a response body while it is read, so that the end of the request still reaches the server. */
+class PendingBody extends BrokenBody {
+  giveUp: ((cause: ProxyError) => void) | null = null;
+
+  override cancel(cause: ProxyError | null = null): void {
+    this.giveUp?.(cause ?? inUse);
+  }
 }
 
 const empty = Buffer.alloc(0);

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { BufferBody } from '#proxy/exchange/body.ts';
+import { HeaderList } from '#proxy/exchange/headers.ts';
+import { FilterBench } from '#test/support/filter-run.ts';
 import { fc } from '#test/support/property.ts';
+import { bodyReplacer } from './filter.ts';
 import { Replacer } from './replacer.ts';
 
 function replaced(replacer: Replacer, chunks: readonly string[]): string {
@@ -15,6 +19,20 @@ describe('BodyReplacer', () => {
       expect(replaced(new Replacer(rules, false), chunks)).toBe(expected);
     });
     fc.assert(property, { numRuns: 2000 });
+  });
+
+  it.each([
+    ['$scheme://$host', ['W/"a"', 'yesterday', 'W/"a"']],
+    ['$request_id', [undefined, undefined, undefined]],
+    ['$cookie_user', [undefined, undefined, undefined]],
+  ])('only allows a 304 for a page with %s if it is the same each time', (text, expected) => {
+    const asked = HeaderList.of(['Accept', 'text/html,*/*;q=0.8'], ['If-None-Match', 'W/"a"']);
+    const { ctx } = new FilterBench(bodyReplacer, { replacements: [{ text: 'a', with: text }] }).send('/', {
+      headers: asked,
+    });
+    const headers = HeaderList.of(['Content-Type', 'text/html'], ['ETag', '"a"'], ['Last-Modified', 'yesterday']);
+    ctx.runResponseHooks({ status: 200, reason: '', headers, body: new BufferBody(Buffer.from('a')) });
+    expect([headers.get('etag'), headers.get('last-modified'), asked.get('if-none-match')]).toEqual(expected);
   });
 
   it('replaces each text once', () => {

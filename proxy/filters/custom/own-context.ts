@@ -11,6 +11,7 @@ import {
   wholeResponse,
 } from '#proxy/pipeline/whole-body.ts';
 import { normalizedPathOf } from '#proxy/primitives/path-readings.ts';
+import { decodedBody } from '../decoded-body.ts';
 import { headerToken } from '../header-schema.ts';
 import type { Context, HeaderFields, Message, Request, Response } from './public-types.ts';
 
@@ -92,7 +93,7 @@ abstract class OwnMessage<M extends PipelineRequest | PipelineResponse> implemen
   }
 
   async text(): Promise<string> {
-    return (await this.whole()).toString();
+    return decodedBody(this.message.headers, await this.whole()).toString();
   }
 
   abstract setBody(body: string | Uint8Array): void;

@@ -47,6 +47,7 @@ export interface Message {
   readonly headers: HeaderFields;
   /** The whole body, of up to 4 MiB. Later filters and the receiver still get it. Rejects if it is larger or breaks off. */
   bytes(): Promise<Uint8Array>;
+  /** The same as UTF-8, after decompression. */
   text(): Promise<string>;
   /** Replaces the body. */
   setBody(body: string | Uint8Array): void;

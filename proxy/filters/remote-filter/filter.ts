@@ -75,16 +75,17 @@ class Remote {
     const responseBody =
       response === null ? Buffer.alloc(0) : await whole('response', (done) => wholeResponse(response, done, mostBody));
     const { url, options, scope } = this;
+    const message = { request, requestBody, responseBody };
     const { status, body } = await scope.outbound.ask({
       url,
-      body: messageOf(ctx, { request, requestBody, responseBody }),
+      body: messageOf(ctx, message),
       headers: { 'Content-Type': 'application/json' },
       insecure: options.insecure,
       signal: AbortSignal.any([left, AbortSignal.timeout(options.timeoutMs)]),
     });
     if (status < 200 || status >= 300) throw new Error(`the server responds with ${status}`);
     if (body.length > mostReply) throw new Error(`the reply is longer than ${mostReply} bytes`);
-    applyReply(ctx, request, readReply(body));
+    applyReply(ctx, message, readReply(body));
     return status === 205 ? 'responseAlready' : '';
   }
 

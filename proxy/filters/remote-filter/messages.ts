@@ -72,7 +72,16 @@ const replySchema = z.object({
     header: headers,
     body,
   }),
-  response: z.object({ statusCode: z.int().min(200).max(599), header: headers, body }).nullish(),
+  response: z
+    .object({
+      statusCode: z
+        .int()
+        .max(599)
+        .refine((status) => status >= 200 || status === 101),
+      header: headers,
+      body,
+    })
+    .nullish(),
 });
 
 export type Reply = z.infer<typeof replySchema>;
@@ -93,9 +102,13 @@ function parseJson(text: string): unknown {
   }
 }
 
-export function applyReply(ctx: RequestContext, request: PipelineRequest, reply: Reply): void {
+export function applyReply(ctx: RequestContext, { request, responseBody }: Message, reply: Reply): void {
+  const hasUpgraded = ctx.response?.status === 101;
+  if (reply.response?.statusCode === 101 && !hasUpgraded)
+    throw new Error('the reply has an invalid `response.statusCode`');
   const { method, path, query, header, body: sent } = reply.request;
-  const host = request.headers.getAll('host');
+  const former = request.headers;
+  const returned = new Set(Object.keys(header ?? {}).map((name) => name.toLowerCase()));
   request.method = method;
   // Keeps the client's escapes: decoded, `..%2F` or `%3B` would mean something else.
   const isSame = path === decodedPathOf(request.target).toWellFormed();
@@ -103,12 +116,22 @@ export function applyReply(ctx: RequestContext, request: PipelineRequest, reply:
   // A fragment has no place in a request.
   if ((query ?? '') !== '') request.target += `?${escapeUrl(query ?? '').replaceAll('#', '%23')}`;
   request.headers = listOf(header);
-  for (const value of host) request.headers.append('Host', value);
+  for (const value of former.getAll('host')) request.headers.append('Host', value);
+  // WebSocket and gRPC need these. The server may remove them, but not change them.
+  for (const name of ['Connection', 'Upgrade', 'TE']) {
+    const lower = name.toLowerCase();
+    if (returned.has(lower)) for (const value of former.getAll(lower)) request.headers.append(name, value);
+  }
   request.body?.cancel(null);
   request.body = bodyOf(sent);
   if (reply.response === undefined || reply.response === null) return;
   const { statusCode: status, header: fields, body: content } = reply.response;
-  ctx.response = { status, reason: '', headers: listOf(fields), body: bodyOf(content) };
+  const { response } = ctx;
+  if (status === 101) return;
+  // The message has no place for trailers, which hold the status of a gRPC call.
+  const isUnchanged = response !== null && (content ?? '') === responseBody.toString('base64');
+  const kept = isUnchanged && response.status !== 101 ? response.body : bodyOf(content);
+  ctx.response = { status, reason: '', headers: listOf(fields), body: kept };
 }
 
 /** The sender of a message states its length, and how it is framed. */

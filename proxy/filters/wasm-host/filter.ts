@@ -22,6 +22,8 @@ import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import { withoutSecrets } from '#proxy/primitives/redact.ts';
 import { DataTable } from '#proxy/shared-data/table.ts';
 import { TimeLimitError } from '#proxy/wasm/time-limit.ts';
+import { Fault } from '#proxy/template/errors.ts';
+import { decodedBody } from '../decoded-body.ts';
 import { hostModule, maxModuleBytes } from './abi.ts';
 import type { Run } from './host-functions.ts';
 import { type LoadedModule, loadedModule, loadModule, type ModuleUse } from './load-module.ts';
@@ -105,7 +107,7 @@ class WasmHost implements FilterInstance {
   }
 
   readsResponse(namespace: string, own: string): boolean {
-    return namespace === own && this.program()?.readsResponseBody === true;
+    return namespace === own && this.program()?.needsWholeResponse === true;
   }
 
   handle(ctx: RequestContext): ResultOrToken {
@@ -184,7 +186,7 @@ class WasmHost implements FilterInstance {
     if (ctx.response === null) answerWith(ctx, 200);
     this.scope.count('runs');
     try {
-      const code = program.execute(run);
+      const code = withDecodedResponse(run, () => program.execute(run));
       const result = results[code];
       if (result === undefined) throw new Error(`\`wasm_run\` returned ${code}, which is not from 0 to 9`);
       return result;
@@ -206,6 +208,26 @@ class WasmHost implements FilterInstance {
     reject(ctx, rejection(this.scope, 503, reason));
     return 'outOfVM';
   }
+}
+
+/** The module sees a compressed response as a plain one. Unless it sets a body, the client gets the compressed one. */
+function withDecodedResponse(run: Run, execute: () => number): number {
+  const { response } = run.ctx;
+  const coding = response?.headers.get('content-encoding');
+  if (response === null || coding === undefined || run.responseBody === null) return execute();
+  const { body } = response;
+  const coded = run.responseBody;
+  try {
+    run.responseBody = decodedBody(response.headers, coded);
+  } catch (error) {
+    // Invalid or too large, so the module sees it as it is.
+    if (!(error instanceof Fault)) throw error;
+  }
+  if (run.responseBody === coded) return execute();
+  response.headers.delete('content-encoding');
+  const code = execute();
+  if (response.body === body) response.headers.set('Content-Encoding', coding);
+  return code;
 }
 
 const pauseReason = 'its failures have taken too much time from other requests';

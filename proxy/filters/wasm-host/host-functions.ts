@@ -24,6 +24,7 @@ export interface Run {
 
 /** The getters throw while there is no such thing, as during `wasm_init`. */
 export interface Host {
+  needsWholeResponse: boolean;
   readonly memory: GuestMemory;
   readonly run: Run;
   readonly table: DataTable;
@@ -119,7 +120,10 @@ function responseFunctions(host: Host) {
     host_resp_set_all_header: (block: number) => http.replaceHeaders(response(), field(block)),
     host_resp_del_header: (name: number) => response().headers.delete(take(name).toLowerCase()),
     host_resp_set_cookie: (cookie: number) => http.putHeader(response(), 'Set-Cookie', field(cookie), false),
-    host_resp_get_body: () => host.memory.writeData(bodyOf(response(), host.run.responseBody)),
+    host_resp_get_body() {
+      host.needsWholeResponse = true;
+      return host.memory.writeData(response().status === 101 ? empty : bodyOf(response(), host.run.responseBody));
+    },
     host_resp_set_body(data: number) {
       host.run.responseBody = host.memory.readData(data);
       replaceResponseBody(response(), host.run.responseBody);

@@ -48,6 +48,8 @@ const quickCallsPerCheck = 16;
 export class Program implements Host {
   readonly readsRequestBody: boolean;
   readonly readsResponseBody: boolean;
+  /** A module that imports every function only shows it by asking for a body. */
+  needsWholeResponse: boolean;
   readonly log: ModuleLog;
   private readonly loaded: LoadedModule;
   private readonly scope: ProgramScope;
@@ -71,6 +73,10 @@ export class Program implements Host {
     this.log = new ModuleLog(scope);
     this.readsRequestBody = spec.readBody && loaded.imports.includes(`${hostModule}host_req_get_body`);
     this.readsResponseBody = spec.readBody && loaded.imports.includes(`${hostModule}host_resp_get_body`);
+    const isImported = (name: string): boolean => loaded.imports.includes(`${hostModule}${name}`);
+    this.needsWholeResponse =
+      this.readsResponseBody &&
+      !['host_req_set_method', 'host_resp_set_all_header', 'host_resp_set_cookie'].every(isImported);
     this.parameters = Object.entries(spec.parameters).flatMap((pair) =>
       pair.map((one) => Buffer.from(one).toString('latin1')),
     );

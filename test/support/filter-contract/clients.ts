@@ -1,0 +1,98 @@
+// The client side of the filters' contract suite, in each protocol. A protocol joins the suite by being in `protocols`.
+
+import { Agent, type IncomingHttpHeaders, request } from 'node:http';
+import { connect, constants } from 'node:http2';
+import type { Readable, Writable } from 'node:stream';
+
+export interface Question {
+  readonly method: string;
+  readonly host: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export interface Reply {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** As it was sent. After a 101, the server's side of the tunnel. */
+  readonly body: Readable;
+  /** After a 101, the client's side of the tunnel. */
+  readonly tunnel?: Writable;
+  /** Once the body has ended. */
+  readonly trailers: () => NodeJS.Dict<unknown>;
+}
+
+export interface Call {
+  /** The caller ends it. */
+  readonly upload: Writable;
+  readonly reply: Promise<Reply>;
+  /** Gives up the request. */
+  readonly leave: () => void;
+}
+
+interface Client extends Disposable {
+  readonly open: (question: Question) => Call;
+}
+
+export interface Protocol {
+  readonly name: string;
+  readonly upgrades: boolean;
+  readonly carriesGrpc: boolean;
+  readonly connect: (port: number) => Client;
+}
+
+export const protocols: readonly Protocol[] = [
+  { name: 'HTTP/1.1', upgrades: true, carriesGrpc: false, connect: http1 },
+  { name: 'HTTP/2', upgrades: false, carriesGrpc: true, connect: http2 },
+];
+
+/** Connections are reused, so bytes after a response that has no body break a later one. */
+function http1(port: number): Client {
+  const agent = new Agent({ keepAlive: true });
+  return {
+    open({ method, host, path, headers }) {
+      const upload = request({ agent, host: '127.0.0.1', port, method, path, headers: { host, ...headers } });
+      const reply = new Promise<Reply>((resolve, reject) => {
+        upload.on('error', reject);
+        upload.on('response', (body) => {
+          body.on('error', () => {});
+          resolve({ status: body.statusCode ?? 0, headers: body.headers, body, trailers: () => body.trailers });
+        });
+        upload.on('upgrade', (head, socket, rest) => {
+          socket.on('error', () => {}).unshift(rest);
+          resolve({ status: 101, headers: head.headers, body: socket, tunnel: socket, trailers: () => ({}) });
+        });
+      });
+      return { upload, reply, leave: () => upload.destroy() };
+    },
+    [Symbol.dispose]: () => agent.destroy(),
+  };
+}
+
+/** One connection for each host, because the gateway limits the streams that a connection has and resets. */
+function http2(port: number): Client {
+  const sessions = new Map<string, ReturnType<typeof connect>>();
+  return {
+    open({ method, host, path, headers }) {
+      const session = sessions.get(host) ?? connect(`http://127.0.0.1:${port}`).on('error', () => {});
+      sessions.set(host, session);
+      const endStream = method === 'GET' || method === 'HEAD';
+      const stream = session.request(
+        { ':method': method, ':authority': host, ':path': path, ...headers },
+        { endStream },
+      );
+      let trailers = {};
+      stream.on('trailers', (fields) => (trailers = fields));
+      const reply = new Promise<Reply>((resolve, reject) => {
+        stream.on('error', reject).on('close', () => reject(new Error('the stream was closed without a response')));
+        stream.on('response', (head) =>
+          resolve({ status: Number(head[':status']), headers: head, body: stream, trailers: () => trailers }),
+        );
+      });
+      return { upload: stream, reply, leave: () => stream.close(constants.NGHTTP2_CANCEL) };
+    },
+    [Symbol.dispose]() {
+      for (const session of sessions.values()) session.destroy();
+    },
+  };
+}
