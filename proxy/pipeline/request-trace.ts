@@ -19,6 +19,8 @@ export interface AttemptSpan {
 
 export interface Attempt extends AttemptSpan {
   readonly note: {
+    /** Name of the unit. */
+    readonly upstream: string;
     readonly title: string;
     readonly endpoint: string;
     readonly status: number;

@@ -38,7 +38,7 @@ beforeAll(async () => {
   mesh = await startMesh(manifests());
   stock = await mesh.instance('stock', {
     handler(request, response) {
-      const location = request.headers['x-location'];
+      const location = request.headers['x-location']?.toString();
       request.pipe(location === undefined ? response : response.writeHead(302, { location }));
     },
   });
