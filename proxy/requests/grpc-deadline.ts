@@ -7,7 +7,7 @@ import { ProxyError } from '#proxy/exchange/error.ts';
 import type { Body } from '#proxy/exchange/exchange.ts';
 import { grpcTrailers } from '#proxy/exchange/grpc.ts';
 
-/** The longest possible timer. Longer deadlines are ignored. */
+/** The longest possible timer. Longer gRPC deadlines are ignored. */
 export const maxTimerMs = 2 ** 31 - 1;
 
 export class GrpcDeadline extends BodyRelay {
