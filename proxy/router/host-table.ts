@@ -157,7 +157,7 @@ export class HostTable<T = unknown> {
   }
 
   /** Whether unmatched gRPC calls get NOT_FOUND. For a host without an owner, all owners must say so. */
-  statesNotFound(owner: OwnerRouter<T> | null): boolean {
+  statesNotFound(owner: RouteMatch['owner']): boolean {
     if (owner !== null) return owner.content.grpcNotFound === true;
     return this.withNotFound > 0 && this.withNotFound === this.entries.size;
   }
