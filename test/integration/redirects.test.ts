@@ -80,6 +80,15 @@ describe('maxRedirection', () => {
     expect((await world.get(port, '/')).headers.get('location')).toEqual(['/a/b/c']);
   });
 
+  it('removes CDN-Cache-Control after a temporary redirect, because it would override no-store', async () => {
+    redirects = [
+      [302, '/app/users/7'],
+      [200, '', { 'CDN-Cache-Control': 'max-age=600' }],
+    ];
+    const { status, headers } = await world.get(port, '/me');
+    expect([status, headers.has('cdn-cache-control')]).toEqual([200, false]);
+  });
+
   it.each([
     [302, ['no-store']],
     [301, undefined],
