@@ -22,6 +22,9 @@ const shared = { experimental: { viteModuleRunner: false }, retry };
 // `npm run test:integration`.
 const slow = '**/*.slow.test.ts';
 
+// More than there are cores, because tests on sockets spend much of their time waiting.
+const fastWorkers = 4;
+
 const unit = ['{operator,proxy,hack}/**/*.test.ts', 'test/{bench,support}/**/*.test.ts'];
 const integration = ['test/{integration,conformance}/**/*.test.ts'];
 
@@ -44,7 +47,7 @@ export default defineConfig({
           exclude: [slow, ...isolated],
           isolate: false,
           ...patience,
-          maxWorkers: 2,
+          maxWorkers: fastWorkers,
         },
       },
       {
@@ -55,10 +58,10 @@ export default defineConfig({
           exclude: [slow, ...isolated],
           isolate: false,
           ...longPatience,
-          maxWorkers: 2,
+          maxWorkers: fastWorkers,
         },
       },
-      { test: { name: 'isolated', ...shared, include: isolated, ...longPatience, maxWorkers: 2 } },
+      { test: { name: 'isolated', ...shared, include: isolated, ...longPatience, maxWorkers: fastWorkers } },
       {
         test: {
           name: 'slow',
