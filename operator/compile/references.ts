@@ -39,9 +39,8 @@ type Resolved<T> = { readonly found: T } | { readonly missing: Diagnostic };
 /** Continues a sentence about an object that is referred to, so that its reader need not look the error up. */
 export function hasErrors(diagnostics: readonly Diagnostic[], effect = ''): string {
   const first = diagnostics.find(({ severity }) => severity === 'error');
-  const quoted =
-    first === undefined ? '' : `, starting with ${first.path === '' ? 'this' : first.path}: ${first.message}`;
-  return `has errors${effect}; correct them${quoted}`;
+  if (first === undefined) return `has errors${effect}; correct them`;
+  return `has errors${effect}: ${first.path === '' ? '' : `${first.path}: `}${first.message}`;
 }
 
 /** The Filter object that `filterRef` names. */

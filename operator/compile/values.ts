@@ -214,4 +214,4 @@ function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }
 
 const closes = ', so the pipeline answers 503';
 const withoutFiles = `files can only be named in a folder of manifests${closes}; use a Secret or a ConfigMap`;
-const withoutModules = `files can only be named in a folder of manifests${closes}; put the module into a ConfigMap in the operator's namespace, and refer to it with \`valueFrom\``;
+const withoutModules = `files can only be named in a folder of manifests${closes}; use \`valueFrom\` with a ConfigMap in the operator's namespace`;

@@ -22,10 +22,10 @@ describe('a gRPC call', () => {
 
 describe("the gateway's own answer", () => {
   it.each<[ProxyErrorCode, number, string]>([
-    ['BadRequest', 400, '13'],
+    ['BadRequest', 400, '3'],
     ['IpDenied', 403, '7'],
     ['NoRoute', 404, '12'],
-    ['MethodNotAllowed', 405, '2'],
+    ['MethodNotAllowed', 405, '12'],
     ['RateLimited', 429, '14'],
     ['NoEndpoint', 503, '14'],
     ['ConnectFailed', 503, '14'],

@@ -2,7 +2,7 @@
 #   curl http://web-socket-proxy.localhost:8080/chat
 #     400
 #   curl -H 'Connection: Upgrade' -H 'Upgrade: websocket' -H 'Origin: https://other.example' http://web-socket-proxy.localhost:8080/chat
-#     400
+#     403
 #
 # Messages of up to 1,000 bytes come back, longer ones end the WebSocket with code 1009:
 #       npx wscat -c ws://web-socket-proxy.localhost:8080/chat

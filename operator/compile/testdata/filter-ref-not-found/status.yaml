@@ -19,5 +19,5 @@ Pipeline/default/refused:
   conditions: Accepted, ResolvedRefs False FilterRefNotFound, Programmed False Refused
   findings:
     - >-
-      error FilterRefNotFound spec.filters[0].filterRef.name: Filter default/broken has errors; correct them, starting
-      with spec.kind: there is no filter kind "Prxoy"; did you mean `Proxy`?
+      error FilterRefNotFound spec.filters[0].filterRef.name: Filter default/broken has errors: spec.kind: there is no
+      filter kind "Prxoy"; did you mean `Proxy`?

@@ -12,6 +12,6 @@ HTTPServer/default/refused:
   conditions: Accepted, ResolvedRefs False GlobalFilterNotFound, Programmed False Refused
   findings:
     - >-
-      error GlobalFilterNotFound spec.globalFilter: GlobalFilter default/broken has errors; correct them, starting
-      with spec.beforePipeline.flow[0].filter: this pipeline has no filter mokc; did you mean mock?
+      error GlobalFilterNotFound spec.globalFilter: GlobalFilter default/broken has errors:
+      spec.beforePipeline.flow[0].filter: this pipeline has no filter mokc; did you mean mock?
 Pipeline/default/api: Accepted, ResolvedRefs, Programmed

@@ -7,4 +7,4 @@ Pipeline/default/own:
   findings:
     - >-
       error ValueNotFound spec.filters[0].module: files can only be named in a folder of manifests, so the pipeline
-      answers 503; put the module into a ConfigMap in the operator's namespace, and refer to it with `valueFrom`
+      answers 503; use `valueFrom` with a ConfigMap in the operator's namespace

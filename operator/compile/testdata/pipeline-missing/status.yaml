@@ -5,8 +5,8 @@ HTTPServer/default/web:
       error PipelineNotFound spec.rules[0].paths[0].backend: Pipeline default/nobody does not exist; create it or
       correct the name
     - >-
-      error PipelineInvalid spec.rules[0].paths[1].backend: Pipeline default/broken has errors; correct them, starting
-      with spec.filters: `filters` has 0 entries; expected at least 1
+      error PipelineInvalid spec.rules[0].paths[1].backend: Pipeline default/broken has errors: spec.filters:
+      `filters` has 0 entries; expected at least 1
 Pipeline/default/broken:
   conditions: Accepted False InvalidField, ResolvedRefs, Programmed False Refused
   findings:

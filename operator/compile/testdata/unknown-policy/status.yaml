@@ -2,9 +2,9 @@ HTTPServer/default/web:
   conditions: Accepted False UnknownPolicy, ResolvedRefs False PipelineInvalid, Programmed False Refused
   findings:
     - >-
-      error PipelineInvalid spec.rules[0].paths[0].backend: Pipeline default/api has errors; correct them, starting
-      with spec.filters[0].pools[0].retryPolicy: agian is not a policy of this pipeline; add it to `resilience` or
-      correct the name
+      error PipelineInvalid spec.rules[0].paths[0].backend: Pipeline default/api has errors:
+      spec.filters[0].pools[0].retryPolicy: agian is not a policy of this pipeline; add it to `resilience` or correct
+      the name
     - >-
       error UnknownPolicy spec.rules[0].paths[1].backendPool.retryPolicy: again is not a policy of this pipeline; add
       it to `resilience` or correct the name
