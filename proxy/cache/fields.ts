@@ -61,7 +61,8 @@ export function millisecondsOf(seconds: string | undefined): number | null {
 export function timeOf(date: string | undefined): number | null {
   if (date === undefined) return null;
   const isAsctime = /^\w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}$/.test(date);
-  if (!isAsctime && !/^\w{3,9}, \d\d?[ -]\w{3}[ -]\d{2,4} \d\d:\d\d:\d\d GMT$/i.test(date)) return null;
+  const isOther = /^(?:\w{3,9}, \d\d? \w{3} |\w{6,9}, \d\d?-\w{3}-)\d{2,4} \d\d:\d\d:\d\d GMT$/i.test(date);
+  if (!isAsctime && !isOther) return null;
   const time = Date.parse(isAsctime ? `${date} GMT` : date);
   return Number.isNaN(time) ? null : time;
 }
