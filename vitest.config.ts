@@ -16,7 +16,7 @@ const longPatience = { ...patience, testTimeout: 120_000, hookTimeout: 120_000 }
 process.env['NODE_COMPILE_CACHE'] ??= path.join(import.meta.dirname, 'node_modules', '.cache', 'compile');
 
 // Node reads the modules itself, as it does for users, and keeps what it compiled: half the time of Vite's runner.
-const shared = { experimental: { viteModuleRunner: false }, retry };
+const shared = { experimental: { viteModuleRunner: false, nodeLoader: false }, retry };
 
 // A test file that takes more than about five seconds is named `*.slow.test.ts`: `npm test` leaves it to
 // `npm run test:integration`.
