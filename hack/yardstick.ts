@@ -36,7 +36,7 @@ const shared = product.filter(
 const shownByTests = [
   [
     '9 a rejection shows on the object',
-    'test/integration/bad-objects.test.ts',
+    'test/integration/bad-objects.slow.test.ts',
     'what the proxy refuses is told on the object',
   ],
   [
@@ -54,7 +54,7 @@ const shownByTests = [
   ],
   [
     '17 an unknown field is reported',
-    'test/integration/bad-objects.test.ts',
+    'test/integration/bad-objects.slow.test.ts',
     'an unknown field: a warning with its path and the nearest name',
   ],
   ['26 its state can be inspected', 'operator/commands/commands.test.ts', 'prints the units of what can be compiled'],
