@@ -165,7 +165,7 @@ filters:
   } finally {
     child.kill('SIGINT');
   }
-  const code = await Promise.race([closed, sleep(60_000, 'late' as const)]);
+  const code = await Promise.race([closed, sleep(60_000, 'late' as const, { ref: false })]);
   if (code !== 0) throw new Error(`it ended with ${code}`);
   console.log(`${path.relative(work, bin)}: served with ${threads} threads and ended with 0`);
 }
@@ -193,7 +193,7 @@ async function inlineFunction(bin: string): Promise<void> {
   } finally {
     child.kill('SIGINT');
   }
-  const code = await Promise.race([closed, sleep(60_000, 'late' as const)]);
+  const code = await Promise.race([closed, sleep(60_000, 'late' as const, { ref: false })]);
   if (code !== 0) throw new Error(`it ended with ${code}`);
 }
 
