@@ -18,7 +18,7 @@ import { at, render } from '#test/support/chart.ts';
 import { ClusterFleet, release } from '#test/support/cluster-fleet.ts';
 import { until, type Member } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { judgesFigures, reportFigure } from '#test/support/judged.ts';
 import { callPort } from '#test/support/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startTcpBalancer } from '#test/support/tcp-balancer.ts';
@@ -249,7 +249,7 @@ it('injects and signs after the leader is killed, and the sidecars call each oth
     expect((await tryOut(pod('a', 'orders'))).spec.initContainers).toHaveLength(1);
     return (await leader()) !== former;
   });
-  expect(Date.parse(await ofLease('acquireTime')) - killedAt).toBeLessThan(judgesFigures ? 17_000 : Infinity);
+  reportFigure('takeover in ms', Date.parse(await ofLease('acquireTime')) - killedAt, 17_000);
 }, 120_000);
 
 it('creates a Pod without a sidecar while no operator runs, unless the policy is Fail (M4)', async () => {

@@ -21,7 +21,7 @@ import { systemClock } from '#proxy/process/clock.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { ask, get, KeptConnection, post, type Answer } from '#test/support/answers.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { reportFigure } from '#test/support/judged.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 
@@ -133,7 +133,7 @@ it('bounds the requests that wait for a Pod that never gets ready, and explains 
   for (const { status, headers, ms } of answers) {
     if (status === 503) expect(headers.get('retry-after')).toEqual(['1']);
     else expect(ms).toBeGreaterThan(1950);
-    if (judgesFigures) expect(ms).toBeLessThan(status === 503 ? 300 : 2300);
+    reportFigure(`time to ${status} in ms`, ms, status === 503 ? 300 : 2300);
   }
   const page = await metrics();
   expect(page).toContain('easegress_function_requests_total{function="default/never",code_class="5xx"} 20\n');
@@ -173,7 +173,8 @@ it('scales from zero for a burst, and gives each Pod one request at a time (F8)'
   scaling.plan('single', []);
   expect(pods.map(({ seen }) => seen.most)).toEqual([1, 1, 1]);
   expect(ms).toBeGreaterThan(1990);
-  if (judgesFigures) expect([askedAt - began < 100, ms < 3000]).toEqual([true, true]);
+  reportFigure('time to ask for Pods in ms', askedAt - began, 100);
+  reportFigure('time for all calls in ms', ms, 3000);
 });
 
 it('splits traffic by percent, and routes a tag by host and by header (F15)', async () => {

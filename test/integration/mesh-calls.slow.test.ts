@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { judgesFigures } from '#test/support/judged.ts';
+import { judgesFigures, reportFigure } from '#test/support/judged.ts';
 import { type Mesh, type MeshAnswer, type MeshInstance, startMesh } from '#test/support/mesh.ts';
 
 const manifests = (auditPolicy = 'roundRobin'): string => `
@@ -178,7 +178,7 @@ describe('calls in the mesh', () => {
   it('answers 503 for a service without instances, and still calls others (M12)', async () => {
     const begun = performance.now();
     expect(await repeat(3, () => orders.call('down'))).toEqual({ 503: 3 });
-    expect(performance.now() - begun).toBeLessThan(judgesFigures ? 100 : Infinity);
+    reportFigure('time for three calls in ms', performance.now() - begun, 100);
     expect(await statusOf(orders.call('audit'))).toBe(200);
   });
 

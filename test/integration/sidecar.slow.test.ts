@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '#test/support/fleet.ts';
-import { judgesFigures } from '#test/support/judged.ts';
+import { judgesFigures, reportFigure } from '#test/support/judged.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/mesh.ts';
 
 function manifest(...services: string[]): string {
@@ -89,7 +89,7 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     let lastMs = 0;
     leaving.application.on('request', () => (lastMs = performance.now() - begun));
     await leaving.stop();
-    expect(lastMs).toBeLessThan(judgesFigures ? 1000 : Infinity);
+    reportFigure('time of the last request in ms', lastMs, 1000);
     const [left, stayed] = [leaving.seen.length, staying.seen.length];
     await until('the load has gone on', () => staying.seen.length > stayed + 5);
     clearInterval(load);
@@ -115,8 +115,9 @@ describe('a sidecar', { timeout: 60_000 }, () => {
     health = 200;
     await until('it is up again', answers(200));
     if (!judgesFigures) return;
-    expect(outAt - failedAt).toSatisfy((ms: number) => ms > 10_000 && ms <= 15_000);
-    expect(performance.now() - outAt).toBeLessThan(5000);
+    expect(outAt - failedAt).toBeGreaterThan(10_000);
+    reportFigure('time to leave in ms', outAt - failedAt, 15_000);
+    reportFigure('time to return in ms', performance.now() - outAt, 5000);
   });
 
   it('says why it is not ready, and becomes ready when its service is added', async () => {

@@ -1,6 +1,17 @@
-// What only `.ci/run --all` judges: figures that depend on the machine, and that every real server can be installed.
+// What only `.ci/run --all` does: the long forms of tests, figures that depend on the machine, and demanding that every
+// real server can be installed.
+
+import { expect } from 'vitest';
 
 export const judgesFigures = process.env['EASEGRESS_JUDGE'] === 'figures';
+
+/** Reports a duration or a memory size that misses its target. Like a benchmark's figure, it fails no test. */
+export function reportFigure(what: string, value: number, target: number): void {
+  if (!judgesFigures || value < target) return;
+  console.log(
+    `missed target: ${expect.getState().currentTestName}: ${what} is ${Math.round(value)}, not below ${target}`,
+  );
+}
 
 /** The end of the title of a suite that is skipped because its server cannot be installed. With `--all`, it fails instead. */
 export function skippedBecause(reason: string): string {

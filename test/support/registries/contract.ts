@@ -1,5 +1,5 @@
 // What every driver must do, with the real watcher and the real announcer around it. The numbers in the titles are the
-// same for all registries. Intervals are short, and times are only judged with EASEGRESS_JUDGE=figures.
+// same for all registries. Intervals are short, and times are only reported with EASEGRESS_JUDGE=figures.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { trimHeap } from '#proxy/process/trim.ts';
