@@ -28,12 +28,24 @@ const fastWorkers = 4;
 const unit = ['{operator,proxy,hack}/**/*.test.ts', 'test/{bench,support}/**/*.test.ts'];
 const integration = ['test/{integration,conformance}/**/*.test.ts'];
 
-// Fast tests share their processes, because loading the modules takes as long as running the tests. A file that fakes or
+const slowOnes = [`{operator,proxy,hack,test/integration,test/conformance}/${slow}`];
+
+// Test files share their processes, because loading the modules takes as long as running the tests. A file that fakes or
 // measures state of the whole process gets its own, and so does one with the comment `// Isolated:` and a reason.
 const processWide = /\bvi\.(?:spyOn|stub|useFake)|process\.(?:chdir|env\[[^\]]+\] =)|memory-budget|\/\/ Isolated:/;
-const isolated = globSync([...unit, ...integration], { cwd: import.meta.dirname, exclude: [slow] }).filter((file) =>
-  processWide.test(readFileSync(path.join(import.meta.dirname, file), 'utf8')),
-);
+
+function isolatedOf(include: string[], exclude: string[] = []): string[] {
+  return globSync(include, { cwd: import.meta.dirname, exclude }).filter((file) =>
+    processWide.test(readFileSync(path.join(import.meta.dirname, file), 'utf8')),
+  );
+}
+const isolated = isolatedOf([...unit, ...integration], [slow]);
+const slowIsolated = isolatedOf(slowOnes);
+
+const bundled = 'test/support/command.ts';
+
+// More workers than there are cores: what they do most is wait. Projects with other numbers of workers run apart.
+const slowOptions = { ...shared, ...longPatience, globalSetup: [bundled], maxWorkers: 4, sequence: { groupOrder: 1 } };
 
 export default defineConfig({
   test: {
@@ -62,26 +74,25 @@ export default defineConfig({
         },
       },
       { test: { name: 'isolated', ...shared, include: isolated, ...longPatience, maxWorkers: fastWorkers } },
-      {
-        test: {
-          name: 'slow',
-          ...shared,
-          include: [`{operator,proxy,hack,test/integration,test/conformance}/${slow}`],
-          ...longPatience,
-          // More than there are cores: what they do most is wait. Projects with other numbers of workers run apart.
-          maxWorkers: 4,
-          sequence: { groupOrder: 1 },
-        },
-      },
+      { test: { name: 'slow', ...slowOptions, include: slowOnes, exclude: slowIsolated, isolate: false } },
+      { test: { name: 'slow-isolated', ...slowOptions, include: slowIsolated } },
       // These need third-party programs, so only `.ci/run --all` runs them.
       ...['observability', 'registries'].map((name) => ({
-        test: { name, ...shared, include: [`test/${name}/**/*.test.ts`], ...longPatience, maxWorkers: 2 },
+        test: {
+          name,
+          ...shared,
+          globalSetup: [bundled],
+          include: [`test/${name}/**/*.test.ts`],
+          ...longPatience,
+          maxWorkers: 2,
+        },
       })),
       {
         test: {
           name: 'chart',
           ...shared,
           include: ['test/chart/**/*.test.ts'],
+          isolate: false,
           ...patience,
           maxWorkers: 2,
         },
@@ -90,7 +101,8 @@ export default defineConfig({
         test: {
           name: 'apiserver',
           ...shared,
-          globalSetup: ['test/apiserver/global-setup.ts'],
+          globalSetup: [bundled, 'test/apiserver/global-setup.ts'],
+          isolate: false,
           include: ['test/apiserver/**/*.test.ts'],
           ...longPatience,
           maxWorkers: 3,

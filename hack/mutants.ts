@@ -134,7 +134,8 @@ function runTests(tree: string, tests: readonly string[], limitMs: number): Prom
   const vitest = path.join(root, 'node_modules', 'vitest', 'vitest.mjs');
   const child = spawn(process.execPath, [vitest, 'run', '--bail', '1', ...tests], {
     cwd: tree,
-    env: { ...process.env, CI: '' },
+    // One test file gains nothing from a bundle.
+    env: { ...process.env, CI: '', EASEGRESS_JUDGE: '', EASEGRESS_TEST_COMMAND: path.join(tree, 'operator', 'cli.ts') },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });

@@ -5,8 +5,7 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-
-const cli = join(import.meta.dirname, 'cli.ts');
+import { cli } from '#test/support/command.ts';
 
 interface Outcome {
   readonly code: number;

@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { logTo } from '#proxy/process/log.ts';
 import type { UnitSink, UnitSource } from '#proxy/sources/source.ts';
+import { cli } from '#test/support/command.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { listenerUnit, ownerUnit, ruleUnit } from '#test/support/units.ts';
 import { mockPipeline, wire } from '#test/support/wire-units.ts';
@@ -151,9 +152,8 @@ describe('a proxy that is asked to end', () => {
     await new Promise((resolve) => probe.close(resolve));
     const file = path.join(dir, 'units.json');
     await writeFile(file, JSON.stringify({ version: '1', units: units(port) }));
-    const script = path.join(import.meta.dirname, '..', 'operator', 'cli.ts');
     const fixed = ['proxy', '--units', file, '--threads', '1', '--admin', '127.0.0.1:0', '--access-log', 'off'];
-    const child = spawn(process.execPath, [script, ...fixed, ...flags], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn(process.execPath, [cli, ...fixed, ...flags], { stdio: ['ignore', 'ignore', 'pipe'] });
     open.push({
       async [Symbol.asyncDispose]() {
         if (child.exitCode !== null || child.signalCode !== null) return;

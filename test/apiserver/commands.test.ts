@@ -6,13 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { resourceKinds } from '#operator/resources/index.ts';
+import { cli } from '#test/support/command.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
 import { until } from '#test/support/fleet.ts';
 import { applyIngress, applyService } from '#test/support/shop.ts';
 import { deployOperator } from '#test/support/operator-deployment.ts';
 import { TestNamespace } from '#test/support/test-namespace.ts';
-
-const cli = join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 
 interface Outcome {
   readonly code: number;

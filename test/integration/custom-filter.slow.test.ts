@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { newCommand } from '#operator/commands/new/new.ts';
+import { cli } from '#test/support/command.ts';
 import { startEchoSocket } from '#test/support/echo-socket.ts';
 import { manifest, pipeline, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -211,7 +212,6 @@ describe('easegress new filter', () => {
       code: 1,
       text: expect.stringContaining('it already exists') as string,
     });
-    const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
     writeFileSync(path.join(place, 'easegress'), `#!/bin/sh\nexec '${process.execPath}' '${cli}' "$@"\n`);
     chmodSync(path.join(place, 'easegress'), 0o755);
     const env = { PATH: `${place}:${process.env['PATH'] ?? ''}` };

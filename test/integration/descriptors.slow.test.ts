@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
+import { cli } from '#test/support/command.ts';
 import { get } from '#test/support/answers.ts';
 import { get as request, Http2Peer } from '#test/support/http2-peer.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/manifests.ts';
@@ -13,7 +14,6 @@ import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 // A process that has few file descriptors: clients are turned away before they have taken all, and what was let in is
 // served through its origins. When there are none all the same, what is open goes on. Each shortage is told once.
 
-const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 const rest = new AsyncDisposableStack();
 const limit = 128;
 /** Half of what the process does not need for itself. */

@@ -5,12 +5,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
+import { cli } from '#test/support/command.ts';
 import { ask, get } from '#test/support/answers.ts';
 import { manifest, mock, route, server } from '#test/support/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/world.ts';
-
-const cli = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 
 const startFile = '/proc/sys/net/ipv4/ip_unprivileged_port_start';
 const restricted = process.platform !== 'linux' || Number(readFileSync(startFile, 'utf8')) > 81;

@@ -5,9 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
+import { cli } from '#test/support/command.ts';
 import { reservePort } from '#test/support/ports.ts';
-
-const cli = join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 
 function manifest(port: number, body: string): string {
   return `

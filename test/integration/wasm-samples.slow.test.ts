@@ -8,6 +8,7 @@ import { bindingsFile, buildModule, samplesFolder, sampleSources } from '#hack/w
 import { newCommand } from '#operator/commands/new/new.ts';
 import { bindingsText } from '#operator/commands/new/wasm-bindings.ts';
 import { assemblyScriptVersion } from '#operator/commands/new/wasm.ts';
+import { cli } from '#test/support/command.ts';
 
 const root = path.join(import.meta.dirname, '..', '..');
 
@@ -34,7 +35,7 @@ describe('easegress new wasm', () => {
     expect(readFileSync(path.join(root, 'package.json'), 'utf8')).toContain(
       `"assemblyscript": "${assemblyScriptVersion}"`,
     );
-    const script = `#!/bin/sh\nexec '${process.execPath}' '${path.join(root, 'operator/cli.ts')}' "$@"\n`;
+    const script = `#!/bin/sh\nexec '${process.execPath}' '${cli}' "$@"\n`;
     writeFileSync(path.join(place.path, 'easegress'), script, { mode: 0o755 });
     const env = {
       PATH: `${place.path}:${process.env['PATH'] ?? ''}`,

@@ -5,9 +5,8 @@ import { mkdirSync, openSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accepts } from '#test/bench/processes.ts';
+import { cli } from './command.ts';
 import { reservePort } from './ports.ts';
-
-const sources = path.join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
 
 export interface FleetOptions {
   /** Scratch folder; manifests are in its `manifests`. */
@@ -18,7 +17,7 @@ export interface FleetOptions {
   /** Flags by which the operator finds its objects; absent: the folder of manifests. */
   readonly objects?: readonly string[];
   readonly nodeFlags?: readonly string[];
-  /** What Node is given to run: a bundle. Absent: the sources. */
+  /** What Node is given to run: a bundle. Absent: that of command.ts. */
   readonly command?: string;
   /** Default true; a process without debug pages is 20 MB smaller. */
   readonly debug?: boolean;
@@ -107,10 +106,10 @@ export class Fleet {
   /** Any command of ours, with pages on ports of its own. */
   async start(name: string, args: readonly string[]): Promise<Member> {
     const [adminPort, debugPort] = [await reservePort(), await reservePort()];
-    const { dir, core, nodeFlags = [], command: cli = sources, debug = true } = this.options;
+    const { dir, core, nodeFlags = [], command = cli, debug = true } = this.options;
     const log = openSync(path.join(dir, `${name}.log`), 'a');
     const ports = ['--admin', `127.0.0.1:${adminPort}`, ...(debug ? ['--debug-port', String(debugPort)] : [])];
-    const node = [process.execPath, ...nodeFlags, cli, ...args, ...ports];
+    const node = [process.execPath, ...nodeFlags, command, ...args, ...ports];
     const [program = '', ...rest] = core === null ? node : ['taskset', '-c', String(core), ...node];
     const child = spawn(program, rest, { stdio: ['ignore', log, log] });
     this.members.add(child);

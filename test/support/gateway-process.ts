@@ -6,8 +6,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-
-const cli = join(import.meta.dirname, '..', '..', 'operator', 'cli.ts');
+import { cli } from './command.ts';
 
 export class GatewayProcess implements AsyncDisposable {
   /** Lines of standard error. */
