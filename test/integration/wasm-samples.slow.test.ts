@@ -12,7 +12,7 @@ import { cli } from '#test/support/command.ts';
 
 const root = path.join(import.meta.dirname, '..', '..');
 
-// cookbook.test.ts runs the modules. After a change: node hack/wasm-samples.ts
+// cookbook.slow.test.ts runs the modules. After a change: node hack/wasm-samples.ts
 describe('the WebAssembly modules of the cookbook', () => {
   it('use the bindings of `easegress new wasm`', () => {
     expect(readFileSync(path.join(samplesFolder, bindingsFile), 'utf8')).toBe(bindingsText);

@@ -1,4 +1,4 @@
-// Classes, listeners and the attachment of routes. test/integration/gateway-listeners.test.ts has the handshakes.
+// Classes, listeners and the attachment of routes. test/integration/gateway-listeners.slow.test.ts has the handshakes.
 
 import { describe, expect, it } from 'vitest';
 import { readFleetPorts } from '#operator/resources/fleet-port.ts';
