@@ -15,7 +15,8 @@ import { createLogger } from '#proxy/process/logger.ts';
 import { watchClockJumps } from '#proxy/process/clock-jumps.ts';
 import { createMetrics, type Metrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
-import { trimHeap } from '#proxy/process/trim.ts';
+import { trimAfterStart } from '#proxy/process/trim.ts';
+import { keepHeapsSmall } from '#proxy/threads/engine-flags.ts';
 import {
   crashThread,
   describeMemory,
@@ -139,7 +140,6 @@ export async function startProxy(settings: ProxySettings, options: ProxyOptions 
   const source = run.use((options.source ?? sourceOf)(settings, log, identity));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
   await source.start(options.sink?.(runtime) ?? runtime);
-  if (settings.threads === 0) setTimeout(trimHeap, 1000).unref();
   log.info({ proxy: settings.name, admin: admin.port, threads: settings.threads, build }, 'proxy has started');
 
   const parts = run.move();
@@ -193,7 +193,9 @@ export async function runProxy(settings: ProxySettings, options: ProxyOptions = 
   using shutdown = onShutdown(() => process.exit(1));
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
+  keepHeapsSmall();
   await using proxy = await startProxy(settings, { ...options, log });
+  if (settings.threads === 0) trimAfterStart();
   using _reopen = onReopen(() => {
     proxy.runtime.threads.post({ type: 'reopenLog' });
     proxy.log.info({ file: settings.accessLog }, 'reopened the access log');

@@ -18,6 +18,10 @@ export function trimHeap(): void {
   if (typeof collect === 'function') collect({ type: 'major', flavor: 'last-resort' });
 }
 
+export function trimAfterStart(): void {
+  setTimeout(trimHeap, 1000).unref();
+}
+
 /** The number of objects or units in a change that makes the pause worthwhile. */
 const large = 1000;
 const lookMs = 2000;

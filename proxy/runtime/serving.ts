@@ -29,7 +29,7 @@ import { openSharedData, type SharedData } from './shared-data.ts';
 import { seriesFamilies } from '#proxy/records/series-names.ts';
 import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
-import { keepHeapsSmall, keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
+import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
 import { ThreadGroup } from '#proxy/threads/threads.ts';
 import type { ThreadSettings } from '#proxy/data-plane/thread-settings.ts';
 
@@ -71,7 +71,6 @@ export async function startServing(
   fatal: (error: Error) => void,
 ): Promise<Serving> {
   keepRequestsYoung();
-  keepHeapsSmall();
   const count = threadCount(settings.threads, log);
   checkAccessLog(settings.accessLog, settings.accessLogTuning);
   const series = new SeriesTable(Math.max(1, count), {

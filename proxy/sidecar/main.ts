@@ -12,9 +12,9 @@ import { logFaults } from '#proxy/process/faults.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { createLogger } from '#proxy/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
-import { trimAtRest, trimHeap } from '#proxy/process/trim.ts';
+import { trimAfterStart, trimAtRest, trimHeap } from '#proxy/process/trim.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
-import { compileWhenBusy } from '#proxy/threads/engine-flags.ts';
+import { compileWhenBusy, keepHeapsSmall } from '#proxy/threads/engine-flags.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { withConnect } from './connect.ts';
@@ -141,7 +141,9 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
+  keepHeapsSmall();
   await using sidecar = await startSidecar(settings, log);
+  trimAfterStart();
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
   // The first view and the key leave garbage, which an idle process would keep.
   void sidecar.identity.certified.then(() => setTimeout(trimHeap, trimAfterMs).unref());
