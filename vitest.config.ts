@@ -105,6 +105,8 @@ export default defineConfig({
           isolate: false,
           include: ['test/apiserver/**/*.test.ts'],
           ...longPatience,
+          // Some tests start an API server and five gateway processes.
+          testTimeout: 300_000,
           maxWorkers: 3,
           sequence: { groupOrder: 2 },
         },

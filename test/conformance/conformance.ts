@@ -1,7 +1,7 @@
 // `npm run test:conformance`: every suite in turn, one line each: `http  155 of 160  bar 155  PASS  12 s`. Exits 1 when
 // one is below its bar or could not be run, and installs what a suite needs.
 //
-//   npm run test:conformance -- [suite …] [--seed N] [--only PART] [--latency told]
+//   npm run test:conformance -- [suite …] [--without SUITE] [--seed N] [--only PART] [--latency told]
 
 import { parseArgs } from 'node:util';
 import { abuse } from './abuse/run.ts';
@@ -42,7 +42,12 @@ const suites: readonly Suite[] = [
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { seed: { type: 'string' }, only: { type: 'string' }, latency: { type: 'string', default: 'judged' } },
+  options: {
+    seed: { type: 'string' },
+    only: { type: 'string' },
+    without: { type: 'string' },
+    latency: { type: 'string', default: 'judged' },
+  },
 });
 const seed = Number(values.seed ?? 1 + Math.floor(Math.random() * 1_000_000));
 const latency = values.latency === 'told' ? 'told' : 'judged';
@@ -55,7 +60,7 @@ if (unknown.length > 0) {
 let failed = 0;
 console.log(`seed ${seed}`);
 for (const suite of suites) {
-  if (positionals.length > 0 && !positionals.includes(suite.name)) continue;
+  if (suite.name === values.without || (positionals.length > 0 && !positionals.includes(suite.name))) continue;
   const began = performance.now();
   const seconds = (): number => Math.round((performance.now() - began) / 1000);
   try {

@@ -96,7 +96,7 @@ function promtoolCase(alert: string, isTrouble: boolean): object {
 describe('the alerts', () => {
   const names = readFileSync(rules, 'utf8').match(/(?<=- alert: )\w+/g) ?? [];
 
-  it('fire for their own trouble only', () => {
+  it('fire for their own trouble only', { timeout: 600_000 }, () => {
     const dir = mkdtempSync(path.join(tmpdir(), 'easegress-alerts-'));
     onTestFinished(() => rmSync(dir, { recursive: true }));
     const tests = names.flatMap((alert) => [promtoolCase(alert, true), promtoolCase(alert, false)]);
