@@ -66,6 +66,8 @@ export class Context implements RequestContext {
   /** Set by the request path. */
   sentAuthority: string;
   /** Set by the request path. */
+  settledTarget: string | null = null;
+  /** Set by the request path. */
   matchesAsSent = false;
   /** Set by the request path. */
   routePath = anyPath;
@@ -265,6 +267,7 @@ export class Context implements RequestContext {
     branch.requestId = this.requestId;
     branch.sentTarget = this.sentTarget;
     branch.sentAuthority = this.sentAuthority;
+    branch.settledTarget = this.settledTarget;
     branch.matchesAsSent = this.matchesAsSent;
     branch.arrival = this.arrival;
     branch.trace = this.trace;

@@ -110,6 +110,8 @@ export interface RequestContext {
   readonly sentTarget: string;
   /** The same for `request.authority`. */
   readonly sentAuthority: string;
+  /** What the router has made of `sentTarget` before any rewrite; null if it did not have to normalise it. */
+  readonly settledTarget: string | null;
   /** Paths are compared merely decoded, and never normalised. */
   readonly matchesAsSent: boolean;
   readonly routePath: RoutePath;

@@ -62,6 +62,7 @@ export class RequestRun {
   private settersKey = '';
   private pathIndex = -1;
   private routePath = anyPath;
+  private settledTarget: string | null = null;
   private matchesAsSent = false;
   private accessLogFormat = '';
   private ownerLog: RequestRecord['ownerLog'] = undefined;
@@ -124,6 +125,7 @@ export class RequestRun {
     this.settersKey = path?.settersKey ?? '';
     this.pathIndex = path?.index ?? -1;
     this.routePath = path ?? anyPath;
+    this.settledTarget = match.target;
     this.matchesAsSent = owner?.content.matchesAsSent === true;
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
     this.ownerLog = owner?.content.accessLog;
@@ -244,6 +246,7 @@ export class RequestRun {
     ctx.requestId = this.requestId;
     ctx.sentTarget = this.target;
     ctx.sentAuthority = this.authority;
+    ctx.settledTarget = this.settledTarget;
     ctx.matchesAsSent = this.matchesAsSent;
     ctx.routePath = this.routePath;
     ctx.isPreflightOnly = this.isPreflightOnly;

@@ -29,8 +29,11 @@ export function applyRoute<T>(match: RouteMatch<T>, request: RequestHead, realIp
   if (path.rewriteTarget === '') return true;
   const raw = rawPathOf(request.target);
   const rewritten = rewrittenPath(match, raw);
-  if (rewritten !== null) request.target = withoutHost(rewritten, raw) + rawQueryOf(request.target);
-  return rewritten !== null;
+  if (rewritten === null) return false;
+  // Slashes that the router has not merged must stay, or the result could be the path of another route.
+  const isAsSent = match.owner?.content.matchesAsSent === true;
+  request.target = (isAsSent ? rewritten : withoutHost(rewritten, raw)) + rawQueryOf(request.target);
+  return true;
 }
 
 function setHeaders<T>(match: RouteMatch<T>, path: CompiledPath<T>, scope: Parameters<typeof renderTemplate>[1]): void {

@@ -78,6 +78,22 @@ it('matches as sent if an HTTPServer asks for it, but still keeps rewrites insid
   expect(await gateway.outcome('sent', '/admin/../a')).toBe('admin /admin/../a');
   expect(await gateway.outcome('sent-pool', '//admin')).toBe('app //admin');
   expect(await gateway.outcome('sent-prefix', '/in../a')).toBe('400');
+  expect(await gateway.outcome('sent-stripped', '/in//admin')).toBe('app //admin');
+  expect(await gateway.outcome('sent-stripped', '/cut//admin')).toBe('app //admin');
+});
+
+it.each([
+  ['/t/x/a/../b%2Fc', 'app /a/../b%2Fc'],
+  ['/t/x//a', 'app /a'],
+  ['/other/../t/x/a', 'app /a'],
+  ['/t/x//admin/../open', '400'],
+  ['/t/x/admin/..\\open', '400'],
+  ['/t/x\\open/admin', '400'],
+  ['/t/x%5Copen/admin', '400'],
+  ['/t/./admin/open/a', '400'],
+  ['/t/./admin/open/./a', '400'],
+])('a login behind a rewrite only lets %s pass if it can describe it: %s', async (target, outcome) => {
+  expect(await gateway.outcome('login', target)).toBe(outcome);
 });
 
 it.each([

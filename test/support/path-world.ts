@@ -88,6 +88,7 @@ function servers(port: number): Fields[] {
     layered: [route('/private/', 'admin'), route('/', 'mock')],
     printer: [route('/in', 'printer', { rewriteTarget: '/out' })],
     stripped: [route('/in/', 'app', { rewriteTarget: '/' }), route('/cut/', 'trimmer')],
+    login: [{ pathRegexp: '^/t/[^/]*/(.*)', rewriteTarget: '/$1', backend: 'login' }],
     prefix: [route('/in', 'app', { rewriteTarget: '/public/' })],
     regexp: [{ pathRegexp: '^/in/?(.*)', rewriteTarget: '/public/$1', backend: 'app' }],
     ...Object.fromEntries(filtered.map((name) => [name, [route('/', name)]])),
@@ -96,7 +97,12 @@ function servers(port: number): Fields[] {
     radix: ['/admin', '/admin/*', '/*'].map((path) => ({ path, backend: path === '/*' ? 'app' : 'admin' })),
     pattern: [{ path: '/in*', rewriteTarget: '/public/{EG_WILDCARD}', backend: 'app' }],
   };
-  const asSent = { sent: guarded, 'sent-pool': [route('/', 'pool')], 'sent-prefix': ordered.prefix };
+  const asSent = {
+    sent: guarded,
+    'sent-pool': [route('/', 'pool')],
+    'sent-prefix': ordered.prefix,
+    'sent-stripped': ordered.stripped,
+  };
   return [
     server('ordered', ordered),
     server('radix', radix, { routerKind: 'RadixTree' }),
@@ -124,6 +130,10 @@ function pipelines(app: number, admin: number): Fields[] {
     pipeline('base', [proxy('proxy', pool(app, '/public'))]),
     before('rewriter', { kind: 'Rewriter', steps: [mark] }, marked),
     before('target', { kind: 'Rewriter', steps: [retarget] }),
+    before('login', {
+      kind: 'ForwardAuth',
+      url: `http://127.0.0.1:${admin}/`,
+    }),
     before('mock', { kind: 'Mock', rules: [{ match: { pathPrefix: '/admin' }, code: 403 }] }),
     before('limiter', { kind: 'RateLimiter', policies, defaultPolicyRef: 'one', urls }),
     before('printer', {

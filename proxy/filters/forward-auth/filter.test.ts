@@ -97,15 +97,21 @@ describe('ForwardAuth', () => {
   });
 
   it.each([
-    ['/app/open/../admin?a', '/admin?a', '/app/admin?a'],
-    ['/app/open/%2e%2e/admin/a%2Fb', '/admin/a%2Fb', '/app/admin/a%2Fb'],
-    ['/app/open/..;/admin', '/admin', '/app/admin'],
-    ['/app/a//b%2Fc', '/a//b%2Fc', '/app/a//b%2Fc'],
-  ])('describes %s, which has become %s, as %s', (sent, target, described) => {
-    const { run, asked } = setUp({});
-    run(rewritten(sent, target));
-    expect(asked[0]?.headers.get('x-forwarded-uri')).toBe(described);
-  });
+    ['/app/open/../admin?a', '/app/admin?a', '/admin?a', '/app/admin?a'],
+    ['/app/open/%2e%2e/admin/a%2Fb', '/app/admin/a%2Fb', '/admin/a%2Fb', '/app/admin/a%2Fb'],
+    ['/app/open/..;/admin', '/app/admin', '/admin', '/app/admin'],
+    ['/app/a//b%2Fc', null, '/a//b%2Fc', '/app/a//b%2Fc'],
+    ['/app//a', null, '/a', '/app/a'],
+    ['/app/a/../b%5Cc', null, '/a/../b%5Cc', '/app/a/../b%5Cc'],
+    ['/open/../admin', null, '/admin', '/admin'],
+  ])(
+    'describes %s, which the router has settled as %s and is now %s, as %s',
+    (sent, settledTarget, target, described) => {
+      const { run, asked } = setUp({});
+      run(Object.assign(rewritten(sent, target), { settledTarget }));
+      expect(asked[0]?.headers.get('x-forwarded-uri')).toBe(described);
+    },
+  );
 
   it('behind a rewrite sets variables for later filters, and shares no verdict between hosts', () => {
     const { run, asked } = setUp({ variables: { user: 'ada' }, cache: { key: 'all', durations: { any: '1m' } } });

@@ -76,7 +76,7 @@ function editPath(ctx: RequestContext, request: PipelineRequest, { matches, appl
     edited = normal === null || matches?.(decodedPathOf(normal)) === false ? null : apply(normal);
   }
   if (edited === null) throw new PathError(leavesPrefix);
-  request.target = withoutHost(edited, path) + rawQueryOf(request.target);
+  request.target = (ctx.matchesAsSent ? edited : withoutHost(edited, path)) + rawQueryOf(request.target);
 }
 
 function hostOf(headers: Readonly<Record<string, string>>): string {
