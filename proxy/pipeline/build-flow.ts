@@ -86,7 +86,12 @@ export function buildNodes(flow: readonly NodeContent[], kit: FlowKit): FlowNode
     jumps: jumpsOf(flow, index, node.jumpIf),
     schema: kit.schemas.get(node.filter),
   }));
-  const roles = flow.map(({ filter, parallel }) => (parallel ? 'branches' : kit.schemas.get(filter)?.role));
+  const roles = flow.map(({ filter, parallel }) => {
+    if (parallel) return 'branches';
+    const schema = kit.schemas.get(filter);
+    // One that answers with a result of its own has made no response when the flow goes on.
+    return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
+  });
   const readers = readersByNode(nodes, roles);
   return nodes.map(({ name, namespace, filter, jumps, schema }, index) => {
     if (!(filter instanceof ParallelNode)) return { name, namespace, filter, jumps, schema, readers: readers[index] };

@@ -20,7 +20,7 @@ function seenIn(
 ): string[] {
   const seen: string[] = [];
   const kindOf = (kind: string, role: NonNullable<FilterSchema['role']>): FilterDefinition => ({
-    schema: { ...scriptedFilter({}).schema, kind, role },
+    schema: { ...scriptedFilter({}).schema, kind, role, ...(kind === 'cors' && { answers: ['other'] }) },
     create: () => ({
       ...(kind === 'reader' && { readsResponse: (namespace: string, own: string) => namespace === own }),
       handle({ request }) {
@@ -37,6 +37,7 @@ function seenIn(
     ranger: 'adaptor',
     reader: 'adaptor',
     proxy: 'forwarder',
+    cors: 'responder',
   } as const;
   const kit = new TestKit(...Object.entries(roles).map(([kind, role]) => kindOf(kind, role)));
   const filters = Object.keys(roles).map((name) => ({ name, kind: name }));
@@ -66,6 +67,11 @@ describe('a request whose response a filter reads', () => {
 
   it('is changed for a reader in the pipeline that follows', () => {
     expect(seenIn(nodes('proxy'), {}, ['reader'])).toEqual(['proxy: GET']);
+  });
+
+  it('stays at a filter that only answers with a result of its own', () => {
+    expect(seenIn(nodes('cors'), {}, ['reader'])).toEqual([`cors: ${asSent}`]);
+    expect(seenIn(nodes('cors', 'reader', 'proxy'))).toEqual([`cors: ${asSent}`, `proxy: ${asSent}`]);
   });
 
   it('keeps a range that an adaptor sets', () => {
