@@ -99,8 +99,10 @@ export class Producer implements Brokers, Disposable {
   }
 
   async produce({ leader, topic, producer, batches }: ProduceRequest): Promise<(Failure | null)[]> {
+    let isOpen = false;
     try {
       const [connection, produce] = await this.data.open(leader, 'Produce');
+      isOpen = true;
       const records = batches.flatMap((batch) => (batch.isOver ? [] : recordsOf(topic, batch)));
       if (records.length === 0) return [];
       const sequences = new NumericMap(batches.map(({ partition, sequence }) => [`${topic}:${partition}`, sequence]));
@@ -119,7 +121,8 @@ export class Producer implements Brokers, Disposable {
         return { ...refusal(errorCode, what), culprits: recordErrors.map(({ batchIndex }) => batchIndex) };
       });
     } catch (error) {
-      const failure = failureOf(error);
+      // For the library, a connection that ends during TLS or SASL has failed for good, but another broker may take over.
+      const failure: Failure = isOpen ? failureOf(error) : { ...failureOf(error), kind: 'transient' };
       return batches.map(() => failure);
     }
   }

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/body-probe.ts';
 import { FilterBench } from '#test/support/filter-run.ts';
@@ -6,6 +8,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/exchange/body.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { maxWholeBody } from '#proxy/pipeline/whole-body.ts';
+import { Producer } from '../kafka-producer.ts';
 import { kafka } from './filter.ts';
 
 // What needs a broker is in broker.slow.test.ts.
@@ -22,6 +25,23 @@ const prepare = async (spec: object = {}) => {
 const post = (text = 'x') => ({ method: 'POST', body: new BufferBody(Buffer.from(text)) });
 
 describe('Kafka', () => {
+  it('tries again if a leader closes the connection during the TLS handshake', async () => {
+    const port = await reservePort();
+    await using server = createServer((socket) =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .end(),
+    );
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+    const leader = `127.0.0.1:${port}`;
+    using producer = new Producer([leader], new RealTimeKit(kafka).outbound, { tls: {}, isDurable: true });
+    const batches = [{ partition: 0, messages: [{ value: Buffer.from('x') }], sequence: 0, isOver: false }];
+    expect(await producer.produce({ leader, topic: 'a', producer: null, batches })).toMatchObject([
+      { kind: 'transient' },
+    ]);
+  });
+
   it('lets requests go on without waiting for the broker', async () => {
     const bench = await prepare();
     const run = bench.send('/', post());
