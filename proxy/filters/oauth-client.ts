@@ -38,9 +38,10 @@ export class OAuthClient {
     const { method: stated } = this.credentials;
     const first = stated ?? this.accepted ?? likely;
     const answer = await this.send(call, form, first);
-    // Some servers refuse a client with 401 and a code of their own.
+    // Some servers refuse a client with 401 and a code of their own. Others refuse a token that way.
     const mayBeMethod =
-      answer.error === 'invalid_client' || (answer.status === 401 && answer.error !== 'invalid_grant');
+      answer.error === 'invalid_client' ||
+      (answer.status === 401 && answer.json['active'] !== false && !/^invalid_grant$|token/.test(answer.error));
     if (stated !== undefined || !mayBeMethod) return answer;
     const other = first === 'client_secret_post' ? 'client_secret_basic' : 'client_secret_post';
     const second = await this.send(call, form, other);

@@ -191,6 +191,14 @@ describe('tokens that the authorisation server is asked about', () => {
     expect(await new Gateway(spec()).status('a')).toBe(expected);
   });
 
+  it('get 401 if the server refuses them with 401 and takes no basic authentication', async () => {
+    login.deviations.set('/token/introspection', (call) => {
+      const [status, error] = call.get('authorization') === '' ? [401, 'token_inactive'] : [400, 'invalid_request'];
+      Object.assign(call, { body: { error }, status });
+    });
+    expect(await new Gateway(spec()).status('a')).toBe(401);
+  });
+
   it('are cached as refused after they were revoked', async () => {
     const gateway = new Gateway(spec());
     const token = await login.token('opaque');
