@@ -363,6 +363,13 @@ describe('an application that takes itself out of service', () => {
     expect(await answering()).toEqual(['second', 'stock']);
   });
 
+  it('is in service when it deregisters first, and then registers under another name', async () => {
+    await using third = await mesh.instance('stock', { name: 'third' });
+    await tell(`PUT ${consul}/deregister/x`, third);
+    await tell(`PUT ${consul}/register {"ID":"x","Name":"stock-api"}`, third);
+    expect((await callPort(third.sidecar.admin.port, '/readyz')).status).toBe(200);
+  });
+
   it('is not ready, and returns calls even if no operator tells the callers', async () => {
     await mesh.stopOperator();
     onTestFinished(() => mesh.startOperator());

@@ -65,7 +65,11 @@ function register({ query, body }: Question, { action, id }: Record<'action' | '
   if (action === 'service/register' || action === 'catalog/register') {
     const within = action === 'catalog/register' ? ['service'] : [];
     const name = textIn(body, ...within, within.length === 0 ? 'name' : 'service');
-    if (name !== '') own.consulId ??= null;
+    if (name !== '' && own.consulId === undefined) {
+      own.consulId = null;
+      // Until now every ID counted as its own. Nothing else could end a withdrawal that rests on that guess.
+      own.set(null);
+    }
     if (!own.isOwn(name)) return;
     own.consulId = textIn(body, ...within, 'id') || name;
     own.set(null);
