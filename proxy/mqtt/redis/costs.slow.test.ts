@@ -427,6 +427,13 @@ suite(`a large session${missing}`, () => {
 });
 
 suite(`many sessions${missing}`, () => {
+  it('that of a renamed user can be resumed at an older proxy', async () => {
+    const store = proxy();
+    await leave(await StoreClient.open(store, 'a', { username: 'ada', alias: 'ADA' }));
+    expect(await manualProxy().open('a', { username: 'ADA' })).toEqual([{ present: true }]);
+    expect((await StoreClient.open(store, 'a', { username: 'ada', alias: 'Ada' })).session.present).toBe(true);
+  });
+
   it('are listed in steps', async () => {
     const store = proxy();
     await Promise.all(times(3000, (at) => StoreClient.open(store, `c${at + 1000}`)));

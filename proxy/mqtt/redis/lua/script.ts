@@ -163,7 +163,7 @@ function run.summary(query)
     spend(1 + #text / BYTES_PER_COMMAND)
   end
   return {
-    clientId = session.id, username = session.username, address = session.address, connected = session.node ~= nil,
+    clientId = session.id, username = userOf(session), address = session.address, connected = session.node ~= nil,
     subscriptions = filters[1] and filters, queued = session.count, expiresAt = session.expiresAt,
     cursor = page[1] ~= '0' and page[1] or nil,
   }

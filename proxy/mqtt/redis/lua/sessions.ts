@@ -5,6 +5,13 @@ export const sessions = /* lua */ `
 -- Each step has to skip the messages that stay in the queue.
 local MAX_HANDED_OVER = 10000
 
+-- Older proxies compare 'username' with the name that a client logs in with, so the account's name is kept beside it.
+local function userOf(session) return session.account or session.username end
+local function setUser(session, wish)
+  session.username, session.account = wish.alias or wish.username, wish.alias and wish.username
+  session.commonName = wish.commonName
+end
+
 local function takeWill(session)
   local will = session.will
   if not will then return end
@@ -22,7 +29,7 @@ end
 local function fireWill(session)
   local will = takeWill(session)
   if not will then return end
-  will.clientId, will.username, will.address = session.id, session.username, session.address
+  will.clientId, will.username, will.address = session.id, userOf(session), session.address
   will.sequence = totals.sequence
   call('RPUSH', 'due-wills', cjson.encode(will))
 end
@@ -162,7 +169,8 @@ end
 
 -- Keeps the id of an ended session for a client whose proxy repeats its request until the subscriptions are gone.
 local function reserve(session, wish)
-  session.username, session.commonName, session.reservedUntil = wish.username, wish.commonName, now + request.leaseMs
+  setUser(session, wish)
+  session.reservedUntil = now + request.leaseMs
   session.reservedFor = me .. '/' .. wish.connection
   call('ZADD', 'session-expiry', session.reservedUntil, session.id)
   return 'again'
@@ -200,7 +208,7 @@ local function open(wish)
   local holder = sessions[id]
   -- A repeated request must not take the session from a later connection.
   if wish.isRepeated and not (holder and holder.reservedFor == me .. '/' .. wish.connection) then return false end
-  local isUser = holder and (holder.username == wish.username or holder.username == (wish.alias or wish.username))
+  local isUser = holder and (userOf(holder) == wish.username or userOf(holder) == (wish.alias or wish.username))
   local isOwner = isUser and holder.commonName == wish.commonName
   if wish.sparesOthers and holder and not isOwner and (holder.node or (holder.reservedUntil or holder.expiresAt) > now) then
     return 'ofAnotherUser'
@@ -229,7 +237,8 @@ local function open(wish)
   sessions[id] = session
   if tonumber(call('ZSCORE', 'will-times', id) or math.huge) <= now then fireWill(session) else cancelWill(session) end
   session.node, session.connection, session.expiresAt = me, wish.connection, nil
-  session.username, session.commonName, session.address = wish.username, wish.commonName, wish.address
+  setUser(session, wish)
+  session.address = wish.address
   session.expirySeconds, session.receiveMaximum = wish.expirySeconds, wish.receiveMaximum
   if will then
     session.will, will.message = will, newMessage(ARGV[wish.body])
