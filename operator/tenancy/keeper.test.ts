@@ -228,6 +228,14 @@ describe('a recorded host', () => {
     expect([serves('b.test'), keeper.counts]).toEqual(['a', { held: 1, reserved: 0, unrecorded: 0 }]);
   });
 
+  it('passes without a gap to the namespace that shares it', async () => {
+    const holder = server('a', 1, 'b.test');
+    const { remove, wait, serves, everLost } = await operator([holder, server('b', 2, 'b.test'), grant('b', 'a')]);
+    await remove(holder);
+    await wait(10 * minute);
+    expect([serves('b.test'), [...everLost]]).toEqual(['b', []]);
+  });
+
   it('is released on time by a replica that became the leader meanwhile', async () => {
     const { storage, keeper } = await operator([server('b', 2, 'b.test')]);
     keeper[Symbol.dispose]();

@@ -86,10 +86,10 @@ export class HostKeeper implements Disposable {
   get counts(): Record<'held' | 'reserved' | 'unrecorded', number> {
     const counts = { held: 0, reserved: 0, unrecorded: 0 };
     for (const { shard, claims } of this.slots) {
-      const held = shard?.hosts.filter(({ area }) => claims.has(area)).length ?? 0;
+      const held = shard?.hosts.filter((entry) => isClaimed(claims, entry)).length ?? 0;
       counts.held += held;
       counts.reserved += (shard?.hosts.length ?? 0) - held;
-      counts.unrecorded += claims.size - held;
+      counts.unrecorded += claims.size - (shard?.hosts.filter(({ area }) => claims.has(area)).length ?? 0);
     }
     return counts;
   }
@@ -223,8 +223,12 @@ function idOf({ order, area }: HostEntry): string {
   return `${order} ${area}`;
 }
 
+function isClaimed(claims: Slot['claims'], { area, holder }: HostEntry): boolean {
+  return claims.get(area)?.object.namespace === holder.namespace;
+}
+
 function noteUnclaimed(slot: Slot, now: number): void {
-  const ids = slot.shard?.hosts.filter(({ area }) => !slot.claims.has(area)).map(idOf);
+  const ids = slot.shard?.hosts.filter((entry) => !isClaimed(slot.claims, entry)).map(idOf);
   slot.unclaimed = new Map(ids?.map((id) => [id, slot.unclaimed.get(id) ?? now]));
 }
 

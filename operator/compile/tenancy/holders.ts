@@ -39,6 +39,8 @@ interface Holder {
   readonly member: string;
   /** pending: not recorded yet · reserved: recorded, but without a valid claim · assigned: by an administrator. */
   readonly state: 'held' | 'pending' | 'reserved' | 'assigned';
+  /** Who gets a reserved name when it is released. It may be served already, so it must not wait for a second write. */
+  readonly heir?: Holder;
 }
 
 interface Wildcard {
@@ -163,7 +165,13 @@ export const holderCell: CellKind<Holder | null> = {
       if (holder === null || !isServed(read, holder.object)) continue;
       if (holder.state === 'assigned' || wildcardAgainst(read, holder, area) === null) return holder;
     }
-    return entry === null ? null : reservationOf(entry);
+    if (entry === null) return null;
+    for (const [member, claim] of read.get(areaClaims, area)?.entries() ?? []) {
+      const heir = claim.object.namespace === entry.holder.namespace ? null : candidateOf(read, member, claim);
+      if (heir !== null && isServed(read, heir.object) && wildcardAgainst(read, heir, area) === null)
+        return { ...reservationOf(entry), heir };
+    }
+    return reservationOf(entry);
   },
 };
 
@@ -173,7 +181,8 @@ export function changedHostClaims(changes: readonly CellChange[]): Map<string, H
   for (const { kind, key, after } of changes) {
     if (kind !== holderCell.name) continue;
     // Type-safe because of the kind.
-    const holder = after as Holder | null | undefined;
+    const found = after as Holder | null | undefined;
+    const holder = found?.heir ?? found;
     const isClaimed = holder != null && holder.state !== 'reserved';
     claims.set(key, isClaimed ? { object: holder.object, seniority: holder.member.slice(0, -key.length - 1) } : null);
   }
