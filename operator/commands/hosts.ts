@@ -6,6 +6,7 @@ import { type HostEntry, type RecordShard, releaseMinutes } from '#operator/comp
 import { ApiError } from '#operator/kubernetes/client.ts';
 import { readShards, reassignInCluster } from '#operator/tenancy/config-maps.ts';
 import { type Reassignment, shardSchema } from '#operator/tenancy/shard.ts';
+import { hostName } from '#proxy/primitives/host-name.ts';
 import { readSettings, SettingsError } from '#proxy/process/flags.ts';
 import { commandFields, flagsOf, sorted } from './arguments.ts';
 import { readOperatorFlags } from './operator-flags.ts';
@@ -67,7 +68,7 @@ function reassignmentOf(words: readonly string[]): Reassignment | null {
     throw new SettingsError(`cannot do \`${words.join(' ')}\`; use \`assign HOST NAMESPACE\` or \`release HOST\``);
   }
   const host = typed.toLowerCase().replace(/\.$/, '');
-  if (!/^(?:\*|(?:\*\.)?[^\s*/.][^\s*/]{0,252})$/.test(host) || /[a-z]:\d+$/.test(host)) {
+  if (!/^(?:\*|(?:\*\.)?[^\s*/.][^\s*/]{0,252})$/.test(host) || /[a-z]:\d+$/.test(host) || hostName(host) === '') {
     throw new SettingsError(
       `${typed} is not a host; use a name without a port, a wildcard such as '*.example.com', or '*'`,
     );
@@ -75,7 +76,7 @@ function reassignmentOf(words: readonly string[]): Reassignment | null {
   if (verb === 'assign' && !/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/.test(namespace)) {
     throw new SettingsError(`${namespace} is not the name of a namespace; use lowercase letters, digits and hyphens`);
   }
-  return { area: host.replace(/^\*\./, '.'), namespace };
+  return { area: hostName(host).replace(/^\*\./, '.'), namespace };
 }
 
 async function inCluster(settings: z.infer<typeof hostsSettings>, terminal: Terminal): Promise<HostRecord> {

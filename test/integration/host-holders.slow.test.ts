@@ -38,6 +38,7 @@ it('the state folder keeps the holder across a restart, until an administrator c
   expect(await hosts(operator, 'assign', '*.shop.test', 'b')).toContain('belongs to namespace b (before: a)');
   await expect.poll(() => hosts(operator), { timeout: 20_000 }).toMatch(/shop.test +b +HTTPServer web \(assigned\)/);
   await expect(hosts(operator, 'release', 'other.test')).rejects.toThrow('other.test has no recorded holder');
+  expect(await hosts(operator, 'assign', 'bücher.test', 'b')).toContain('xn--bcher-kva.test belongs to namespace b');
 });
 
 it('memory keeps the holder if the state folder cannot', async () => {
