@@ -324,6 +324,18 @@ describe('an object that depends on others', () => {
     expect([errors, warnings[0]]).toEqual([[], expect.stringContaining('Pipeline team/p0 does not exist yet')]);
   });
 
+  it('is not told that a granted Secret is missing, because the operator has not fetched it yet', () => {
+    const from = [{ group: 'easegress.megaease.com', kind: 'HTTPServer', namespace: 'team' }];
+    const grant = rawObject(
+      'ReferenceGrant',
+      'g',
+      { from, to: [{ group: '', kind: 'Secret' }] },
+      { namespace: 'shared' },
+    );
+    const object = server({ port: 443, https: true, certificateRefs: [{ name: 'tls', namespace: 'shared' }] });
+    expect(ask({ object }, kitOf([grant])).warnings.join()).not.toContain('shared/tls');
+  });
+
   it('leaves no claim behind', () => {
     const kit = kitOf(stored);
     ask({ object: objectOf('ServiceMesh', { services: [{ name: 'orders' }] }) }, kit);

@@ -187,8 +187,9 @@ function warningsOf(object: RawObject | null, found: Findings, { find, compiled,
   const texts = (all: readonly Diagnostic[]): string[] =>
     newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
   if (object === null || !tellsNames) return texts(own);
-  const stored = compiled.preview(object, maxPreviewSteps);
   // The operator only knows the Secrets and ConfigMaps that are in use. Other absent objects have a gentler message.
+  const isKnown = ({ message }: Diagnostic): boolean => !/^(?:Secret|ConfigMap) \S+ does not exist/.test(message);
+  const stored = compiled.preview(object, maxPreviewSteps)?.filter(isKnown) ?? null;
   const absent = [...dependent].flatMap(([one, input]) => (input === objectInput.name ? [one] : []));
   const all = stored === null ? [...own, ...compiled.lostHosts(object)] : [...strays, ...newFindings(stored, absent)];
   return [...new Set(texts(all)), ...missingReferences(object, find).map(visible)];
