@@ -46,3 +46,9 @@ it.each<[string, Annotations, Annotations]>([
 ])('closes the paths if %s', (_, stated, config) => {
   expect(read(stated, config).closed).toBe(true);
 });
+
+it('closes an Ingress of our own class if the engine is on in the controller', () => {
+  const options = { ...noNginxClass, className: 'nginx', config: snippet('SecRuleEngine On') };
+  expect(translate(on, { options, isNginxClass: false }).closed).toBe(true);
+  expect(translate({}, { options, isNginxClass: false }).closed).toBe(false);
+});

@@ -39,7 +39,8 @@ export const webFirewall: Feature = {
 
 /** The snippet of an Ingress adds to that of the controller's ConfigMap, and its `SecRuleEngine` takes precedence. */
 function mayBlock(keys: Keys, hasCoreRules: boolean): boolean {
-  const config = keys.context.isNginxClass ? keys.context.options.config : {};
+  // Also for our own class, because it says what the annotation meant where the Ingress comes from.
+  const { config } = keys.context.options;
   const [own, global] = [directivesOf(keys.stated[snippet]), directivesOf(config[snippet])];
   const all = [...own, ...global];
   if (all.some(isDoubtful)) return true;
