@@ -43,6 +43,7 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
     'the Service for error pages gets forwarding headers too',
   ],
   [24, /^cors .* # response vary: none => Origin$/, 'caches must know that a response depends on the origin'],
+  [1, /^open POST .* # response access-control-[\w-]+: none/, 'a page can read that its upload was too large'],
   [1, /^plain TRACE \/ # response allow: none/, 'status 405 needs Allow (RFC 9110)'],
   [
     18,
