@@ -59,8 +59,11 @@ describe('a chart that was installed by helm', () => {
       ['proxy', 9090],
     ] as const) {
       const of = `app.kubernetes.io/component=${component}`;
-      const pods = (await kubectl('get', 'pods', '-l', of, '-o', 'jsonpath={.items[*].metadata.name}')).split(' ');
-      for (const pod of pods) {
+      // The rollback before this test replaces Pods, and those that end are still listed.
+      const listed = async (path: string) => kubectl('get', 'pods', '-l', of, '-o', `jsonpath={.items[*].${path}}`);
+      await kubectl('rollout', 'status', 'deployment', '-l', of);
+      await until('no Pod is ending', async () => (await listed('metadata.deletionTimestamp')) === '', 100);
+      for (const pod of (await listed('metadata.name')).split(' ')) {
         const figures = await kubectl(
           'get',
           '--raw',
