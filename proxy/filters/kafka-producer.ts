@@ -121,7 +121,7 @@ export class Producer implements Brokers, Disposable {
         return { ...refusal(errorCode, what), culprits: recordErrors.map(({ batchIndex }) => batchIndex) };
       });
     } catch (error) {
-      // For the library, a connection that ends during TLS or SASL has failed for good, but another broker may take over.
+      // The library reports a failed TLS or SASL handshake as permanent, but another broker may become the leader.
       const failure: Failure = isOpen ? failureOf(error) : { ...failureOf(error), kind: 'transient' };
       return batches.map(() => failure);
     }

@@ -89,7 +89,7 @@ export function buildNodes(flow: readonly NodeContent[], kit: FlowKit): FlowNode
   const roles = flow.map(({ filter, parallel }) => {
     if (parallel) return 'branches';
     const schema = kit.schemas.get(filter);
-    // One that answers with a result of its own has made no response when the flow goes on.
+    // A filter such as CORSAdaptor returns a result when it responds. If the flow continues, it has not responded.
     return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
   });
   const readers = readersByNode(nodes, roles);

@@ -110,7 +110,7 @@ export interface RequestContext {
   readonly sentTarget: string;
   /** The same for `request.authority`. */
   readonly sentAuthority: string;
-  /** What the router has made of `sentTarget` before any rewrite; null if it did not have to normalise it. */
+  /** `sentTarget` as the router normalised it, before any rewrite. Null if the router left it unchanged. */
   readonly settledTarget: string | null;
   /** Paths are compared merely decoded, and never normalised. */
   readonly matchesAsSent: boolean;

@@ -39,7 +39,7 @@ export const webFirewall: Feature = {
 
 /** The snippet of an Ingress adds to that of the controller's ConfigMap, and its `SecRuleEngine` takes precedence. */
 function mayBlock(keys: Keys, hasCoreRules: boolean): boolean {
-  // Also for our own class, because it says what the annotation meant where the Ingress comes from.
+  // This applies to our own class too, because the Ingress was written for a controller with this configuration.
   const { config } = keys.context.options;
   const [own, global] = [directivesOf(keys.stated[snippet]), directivesOf(config[snippet])];
   const all = [...own, ...global];

@@ -7,7 +7,7 @@ import type { Variables } from '#proxy/variables/variables.ts';
 /** What gives a path several readings. */
 const ambiguities = [/\/(?:\.|%2e){1,2}(?:\/|$)/i, /\/\//, /\\/, /;/, /%2f|%5c/i];
 
-/** What moves the segments after it for a server that normalises. */
+/** Dot segments and backslashes. When a server normalises them, the segments after them change position. */
 const shifts = /(?:\/|%2f)(?:\.|%2e){1,2}(?=$|[/\\;]|%2f|%5c)|\\|%5c/gi;
 
 /**

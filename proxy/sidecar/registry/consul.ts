@@ -67,7 +67,7 @@ function register({ query, body }: Question, { action, id }: Record<'action' | '
     const name = textIn(body, ...within, within.length === 0 ? 'name' : 'service');
     if (name !== '' && own.consulId === undefined) {
       own.consulId = null;
-      // Until now every ID counted as its own. Nothing else could end a withdrawal that rests on that guess.
+      // An earlier deregistration was taken for the application's own. Undo it, since no later request could.
       own.set(null);
     }
     if (!own.isOwn(name)) return;
