@@ -141,7 +141,7 @@ export class OwnObject implements Disposable {
               body: { ...body, metadata: { ...current.metadata, ...metadata } },
             });
       // Do not wait for the watch, or the next step could start from the replaced version.
-      this.took(answer as ApiObject);
+      this.took(answer as ApiObject, current);
       return true;
     } catch (error) {
       if (error instanceof ApiError && (error.status === 409 || error.status === 404)) return false;
@@ -154,9 +154,12 @@ export class OwnObject implements Disposable {
     this.listeners.clear();
   }
 
-  private took(object: ApiObject): void {
-    this.current = object;
+  /** The watch may be ahead of the response. It would not deliver that version again, so every later write would conflict. */
+  private took(object: ApiObject, replaced: OwnObject['current']): void {
+    const { current } = this;
     this.written = object.metadata.resourceVersion;
+    if (current !== replaced && (current == null || isBefore(this.written, current.metadata.resourceVersion))) return;
+    this.current = object;
     this.changed();
   }
 
