@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openAuthority } from '#operator/publish/identity/authority.ts';
 import { until } from '#test/support/fleet.ts';
 import { peerToken, pipeline, startReplicas, type Replica } from '#test/support/peer-replicas.ts';
-import { compiled, delta } from '#test/support/units.ts';
+import { compiled, delta, endpointsUnit } from '#test/support/units.ts';
 
 let dir = '';
 beforeAll(async () => {
@@ -55,6 +55,19 @@ describe('replicas', () => {
     await until('it is told', () => known(a)['p1'] === pipeline.hash);
     b.sessions.publish({ upserts: [{ ...compiled(pipeline), inputs: 'other' }], removes: [], diagnostics: new Map() });
     await until('that is told', () => known(a)['p1'] === 'other');
+  });
+
+  it('report endpoints only once they have addresses, also to a new leader', async () => {
+    await using run = new AsyncDisposableStack();
+    const [a, b] = (await replicas(run, 2)) as [Replica, Replica];
+    b.sessions.publish(delta([endpointsUnit('endpoints/shop', [])]));
+    b.proxy('p1')();
+    for (const each of [a, b]) each.election.decide(a.identity, each.identity);
+    await until('the report is complete', () => a.peers.remote.reported().length === 1);
+    const applied = (): string | undefined => a.sessions.acks().sessions[0]?.applied('endpoints/shop');
+    expect(applied()).toBeUndefined();
+    b.sessions.publish(delta([endpointsUnit('endpoints/shop', ['10.0.0.1'])]));
+    await until('the addresses are reported', () => applied() !== undefined);
   });
 
   it('follow the Lease, and the new leader knows when all that are alive have told', async () => {

@@ -38,7 +38,10 @@ export class FleetReport {
   start(): void {
     this.stop();
     this.active = true;
-    for (const { unit } of this.sessions.views.all()) this.owed.add(unit.name);
+    for (const { unit } of this.sessions.views.all()) {
+      // The leader takes reported endpoints to have addresses.
+      if (unit.kind !== 'endpoints' || this.reached.has(unit.name)) this.owed.add(unit.name);
+    }
     this.sessionsDirty = true;
   }
 

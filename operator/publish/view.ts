@@ -22,7 +22,7 @@ interface Member {
   readonly live: boolean;
   /** True for endpoints that have had a usable address since they were added. */
   readonly filled: boolean;
-  /** The step at which it came or changed. */
+  /** See since(). */
   since: number;
 }
 
@@ -87,7 +87,10 @@ export class View {
     return this.members.keys();
   }
 
-  /** The step at which the unit got the content it has, or -1 when it is no member. */
+  /**
+   * The step at which the unit got its content, or -1 if it is not a member. For endpoints it is the step of their first
+   * addresses, because proxies do not acknowledge later ones.
+   */
   since(name: string): number {
     return this.members.get(name)?.since ?? -1;
   }
@@ -211,7 +214,7 @@ export class View {
       const sum = isLive ? this.sums.live : this.sums.versioned;
       if (before !== undefined) sum.remove(name, before.hash);
       if (now !== undefined) sum.add(name, now.hash);
-      if (now !== undefined) now.since = this.history.last + 1;
+      if (now !== undefined) now.since = before?.filled === true ? before.since : this.history.last + 1;
       if (now?.filled === true && before?.filled !== true) this.filledSeq = this.history.last + 1;
     }
     this.touched.clear();

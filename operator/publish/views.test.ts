@@ -118,6 +118,17 @@ describe('a view', () => {
     expect(view.since('nobody')).toBe(-1);
   });
 
+  it('keeps the step at which endpoints got their first addresses, because later ones are not acknowledged', () => {
+    const views = new Views();
+    const view = views.of(['default']);
+    views.update(delta([...chain.slice(0, -1), endpointsUnit('endpoints/a', [])]));
+    views.update(delta([endpointsUnit('endpoints/a', ['10.0.0.1'])]));
+    const filled = view.seq;
+    for (const addresses of [['10.0.0.2'], [], ['10.0.0.3']])
+      views.update(delta([endpointsUnit('endpoints/a', addresses)]));
+    expect([view.since('endpoints/a'), view.seq]).toEqual([filled, filled + 3]);
+  });
+
   it('finds what differs from a table, with names that exist no more among the right ones', () => {
     const views = new Views();
     const view = views.of(['default']);

@@ -30,9 +30,11 @@ function reached(steps: readonly (readonly AnyUnit[])[], ...sessions: readonly S
 }
 
 describe('backends', () => {
-  it('are reached with routes that came with their endpoints, or after them', () => {
-    expect(reached([[upstream, filled]], session(undefined))).toBe(true);
-    expect(reached([[filled], [upstream]], session(undefined))).toBe(true);
+  it('need the ack of every session even if the endpoints came first, because another replica may see them later', () => {
+    for (const steps of [[[upstream, filled]], [[filled], [upstream]]]) {
+      expect(reached(steps, session('x'))).toBe(true);
+      expect(reached(steps, session('x'), session(undefined))).toBe(false);
+    }
   });
 
   it('are not while there are no endpoints at all', () => {
@@ -55,7 +57,7 @@ describe('backends', () => {
   });
 
   it('stay so while endpoints come and go, and begin anew when their Service does', () => {
-    expect(reached([[upstream, filled], [empty], [filled]], session(undefined))).toBe(true);
+    expect(reached([[upstream, filled], [empty]], session('x'))).toBe(true);
     const index = new BackendIndex();
     index.take(delta([upstream, filled]));
     index.take(delta([], ['endpoints/shop']));
