@@ -44,9 +44,10 @@ describe('three replicas and four proxies', () => {
     const { fleet } = running;
     const leader = await holder(fleet);
     const [follower, third] = others(leader);
-    const hanging = await running.proxy(follower);
     for (const at of [follower, leader, third]) await running.proxy(at);
     await running.programmed('HTTPServer', 'web', 'True, 1');
+    // It connects last: the first unanswered ping closes its session 20 s later, which ends the quarantine.
+    const hanging = await running.proxy(follower);
     await until('the leader knows of all', async () => {
       const page = await debugPage<{ sessions: unknown[] }[]>(running.operator(leader), 'replicas');
       return page.reduce((sum, { sessions }) => sum + sessions.length, 0) === 3;
@@ -57,14 +58,16 @@ describe('three replicas and four proxies', () => {
     await running.programmed('Pipeline', 'hello', 'True, 2', 15);
     await until('an Event is on its Pod', async () =>
       (await eventsIn(fleet.namespace)).some(
-        ({ reason, regarding }) => reason === 'NotAcknowledging' && regarding.name === `${release}-proxy-1`,
+        ({ reason, regarding }) => reason === 'NotAcknowledging' && regarding.name === `${release}-proxy-4`,
       ),
     );
-    // Whom nobody is connected to who was asked, the leader knows; a follower knows who that is.
+    const metrics = await (await fetch(`http://127.0.0.1:${running.operator(leader).adminPort}/metrics`)).text();
+    expect(metrics).toContain('easegress_operator_fleet_quarantined 1\n');
+    // The leader knows all proxies. A follower only knows its own, and names the leader.
     const [told, asked] = await statusOf(running.operator(leader));
     expect(told.filter(({ state }) => state !== 'current')).toMatchObject([
       {
-        proxy: `${release}-proxy-1`,
+        proxy: `${release}-proxy-4`,
         state: 'quarantined',
         operator: `${fleet.addresses[follower - 1] ?? ''}:${fleet.ports[follower - 1] ?? 0}`,
       },
@@ -75,8 +78,6 @@ describe('three replicas and four proxies', () => {
       1,
       expect.stringContaining(`the replica at ${fleet.addresses[leader - 1] ?? ''}:`),
     ]);
-    const metrics = await (await fetch(`http://127.0.0.1:${running.operator(leader).adminPort}/metrics`)).text();
-    expect(metrics).toContain('easegress_operator_fleet_quarantined 1\n');
     process.kill(hanging.pid, 'SIGCONT');
   }, 180_000);
 

@@ -84,7 +84,7 @@ function isIssuedBy({ certificate }: Signed, root: string): boolean {
 }
 
 async function startStock(folder: string): Promise<Sidecar> {
-  const tokenFile = join(fleet.dir, 'stock.token');
+  const tokenFile = join(fleet.dir, `${folder}.token`);
   await writeFile(tokenFile, token);
   const flags = {
     service: 'stock',
