@@ -175,6 +175,9 @@ describe('a Knative Ingress', () => {
       await gateway.until('lag', 'True');
       for (const port of bothPorts()) expect((await gateway.seen('lag.test', { port })).pod).toBe(service);
     };
+    // An unanswered ping may close the session of the stopped proxy. Then only this Service shows that it exists.
+    await gateway.revisions('private');
+    await gateway.point('private', 'proxy-1', 'proxy-2');
     const lagging = gateway.proxies[1]?.child;
     lagging?.kill('SIGSTOP');
     await waits('b', async () => {
@@ -188,7 +191,6 @@ describe('a Knative Ingress', () => {
     await gateway.point('empty');
     await waits('empty', () => gateway.point('empty', 'empty'));
 
-    await gateway.revisions('private');
     await gateway.point('private', 'proxy-1', 'proxy-2', 'proxy-3');
     await waits('d', () => gateway.point('private', 'proxy-1', 'proxy-2'));
   });
