@@ -175,15 +175,18 @@ describe('a proxy that is asked to end', () => {
   it('ends with 0, after requests under way have their answer', async () => {
     const { child, port } = await spawnProxy(['--grace', '0s', '--deadline', '10s']);
     const socket = connect({ host: '127.0.0.1', port });
-    socket.write('GET /0 HTTP/1.1\r\nHost: a\r\n');
-    await once(socket, 'connect');
-    child.kill('SIGTERM');
     let text = '';
     socket.setEncoding('latin1').on('data', (chunk: string) => (text += chunk));
+    // The first response proves that the proxy has read the start of the second request.
+    const head = 'GET /0 HTTP/1.1\r\nHost: a\r\n';
+    socket.write(`${head}\r\n${head}`);
+    await once(socket, 'data');
+    const exit = once(child, 'exit');
+    child.kill('SIGTERM');
     socket.write('\r\n');
     await once(socket, 'close');
-    expect(text).toMatch(/^HTTP\/1.1 200 /);
-    expect(await once(child, 'exit')).toEqual([0, null]);
+    expect(text.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200']);
+    expect(await exit).toEqual([0, null]);
   });
 
   it('still accepts during the grace period, and ends at once at a second signal', async () => {
