@@ -154,7 +154,7 @@ export class OwnObject implements Disposable {
     this.listeners.clear();
   }
 
-  /** The watch may be ahead of the response. It would not deliver that version again, so every later write would conflict. */
+  /** Keeps a newer version from the watch. The watch does not repeat it, so losing it would make all later writes conflict. */
   private took(object: ApiObject, replaced: OwnObject['current']): void {
     const { current } = this;
     this.written = object.metadata.resourceVersion;

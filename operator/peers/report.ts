@@ -39,7 +39,7 @@ export class FleetReport {
     this.stop();
     this.active = true;
     for (const { unit } of this.sessions.views.all()) {
-      // The leader takes reported endpoints to have addresses.
+      // The leader assumes that reported endpoints have addresses.
       if (unit.kind !== 'endpoints' || this.reached.has(unit.name)) this.owed.add(unit.name);
     }
     this.sessionsDirty = true;
