@@ -66,7 +66,7 @@ describe('the budget of a thread', () => {
     leaving.reset();
     await until(() => memoryBudget.connections < 1.5 * size);
     taking.socket.resume();
-    await until(() => memoryBudget.connections === 0);
-    expect(taking.received.length).toBeGreaterThan(size);
+    await until(() => taking.received.length > size);
+    await expect.poll(() => memoryBudget.connections, { timeout: 5000 }).toBe(0);
   });
 });
