@@ -117,7 +117,10 @@ export default defineConfig({
           retry,
           globalSetup: ['test/cluster/global-setup.ts'],
           include: ['test/cluster/**/*.test.ts'],
-          ...longPatience,
+          ...patience,
+          // Longer than several waits of a minute, so that a failure names the wait that ran out.
+          testTimeout: 300_000,
+          hookTimeout: 300_000,
           // Some of these tests disrupt the cluster.
           maxWorkers: 1,
           fileParallelism: false,

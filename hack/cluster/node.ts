@@ -24,6 +24,7 @@ export interface Node extends AsyncDisposable {
   readonly auditLog: string;
   /** Ends a program as a crash does; what it was to come back with is kept. */
   stop(name: NodeProgram): Promise<void>;
+  /** Starting the API server also restarts the programs that watch it. */
   start(name: NodeProgram): Promise<void>;
 }
 
@@ -76,7 +77,7 @@ async function startIn(run: AsyncDisposableStack, place: Place): Promise<Node> {
   const asAdmin = [...known.map((flag) => `${flag}=${kubeconfig}`), '--bind-address=127.0.0.1', '--leader-elect=false'];
   // More than 20 requests a second, which is what makes rollouts of many Pods slow.
   const quick = ['--kube-api-qps=200', '--kube-api-burst=400'];
-  const running: Program[] = [
+  const startClients = (): Program[] => [
     start('kube-controller-manager', [
       ...asAdmin,
       ...quick,
@@ -91,8 +92,17 @@ async function startIn(run: AsyncDisposableStack, place: Place): Promise<Node> {
     start('coredns', ['-conf', files.coredns]),
   ];
   const kubelet = (): Program => start('kubelet', kubeletFlags(dir, place, files));
+  let clients = startClients();
   let node = kubelet();
-  await ready(kubeconfig, [...running, node]);
+  await ready(kubeconfig, [...clients, node]);
+  // Its clients would back off for up to two minutes before they see a change again, so they restart with it.
+  const restartApi = async (): Promise<void> => {
+    await api.start();
+    await Promise.all([...clients, node].map((program) => program[Symbol.asyncDispose]()));
+    clients = startClients();
+    node = kubelet();
+    await ready(kubeconfig, [...clients, node]);
+  };
   return {
     kubeconfig,
     bin,
@@ -103,7 +113,7 @@ async function startIn(run: AsyncDisposableStack, place: Place): Promise<Node> {
     },
     async start(program) {
       if (program === 'kubelet') node = kubelet();
-      else await api.start();
+      else await restartApi();
     },
     [Symbol.asyncDispose]: () => run.disposeAsync(),
   };

@@ -30,12 +30,12 @@ beforeAll(async () => {
   const chart = join(root, 'charts', 'easegress');
   await helm('upgrade', 'easegress', chart, '--reuse-values', ...values.flatMap((value) => ['--set', value]));
   address = await proxyAddress();
-}, 240_000);
+});
 
 afterAll(async () => {
   await helm('rollback', 'easegress');
   await space.leave();
-}, 240_000);
+});
 
 async function waitFor(name: string, what: string): Promise<void> {
   await space.kubectl('wait', `function/${name}`, `--for=${what}`, '--timeout=90s').catch(async (cause: unknown) => {
@@ -68,7 +68,7 @@ async function watchFor(path: string, fits: (object: ApiObject) => boolean): Pro
   return { at: seen.promise.finally(() => watch[Symbol.dispose]()) };
 }
 
-describe('functions in a cluster', { timeout: 240_000 }, () => {
+describe('functions in a cluster', () => {
   it('answers with inline code from a runner, and is called on schedule', async () => {
     await space.apply((await sample('cron.yaml')).replace("'30 3 * * *'", "'*/2 * * * * *'"));
     await waitFor('cleanup', 'condition=Ready');

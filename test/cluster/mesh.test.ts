@@ -93,9 +93,9 @@ beforeAll(async () => {
 afterAll(async () => {
   await space.leave();
   await enable(false);
-}, 200_000);
+});
 
-it('lets a Job call a service with its first request, and complete (M1)', { timeout: 180_000 }, async () => {
+it('lets a Job call a service with its first request, and complete (M1)', async () => {
   const script = `require('node:http').get('http://stock/items', (response) => response.pipe(process.stdout))`;
   await startJob('orders', script);
   await waitFor('Complete', 'job/orders');
@@ -107,22 +107,19 @@ it('lets a Job call a service with its first request, and complete (M1)', { time
   });
 });
 
-it(
-  'loses no call when a Pod without preStop is deleted, whose own port is closed (M10)',
-  { timeout: 300_000 },
-  async () => {
-    const server = `process.on('SIGTERM', () => process.exit());
+it('loses no call when a Pod without preStop is deleted, whose own port is closed (M10)', async () => {
+  const server = `process.on('SIGTERM', () => process.exit());
     require('node:http').createServer((_, response) => response.end(process.env.HOSTNAME)).listen(3000, '127.0.0.1')`;
-    await space.apply(serviceOf('rates', { ...nodeContainer('app', server), ports: [{ containerPort: 3000 }] }, 2));
-    await waitFor('Available', 'deployment/rates');
-    const ofFirst = (field: string): Promise<string> =>
-      space.kubectl('get', 'pods', '-l', `${meshServiceLabel}=rates`, '-o', `jsonpath={.items[0].${field}}`);
-    const [pod, address] = [await ofFirst('metadata.name'), await ofFirst('status.podIP')];
+  await space.apply(serviceOf('rates', { ...nodeContainer('app', server), ports: [{ containerPort: 3000 }] }, 2));
+  await waitFor('Available', 'deployment/rates');
+  const ofFirst = (field: string): Promise<string> =>
+    space.kubectl('get', 'pods', '-l', `${meshServiceLabel}=rates`, '-o', `jsonpath={.items[0].${field}}`);
+  const [pod, address] = [await ofFirst('metadata.name'), await ofFirst('status.podIP')];
 
-    // It sends 50 requests a second with fetch(), until the deleted Pod has answered none of the last 250.
-    await startJob(
-      'load',
-      `(async () => {
+  // It sends 50 requests a second with fetch(), until the deleted Pod has answered none of the last 250.
+  await startJob(
+    'load',
+    `(async () => {
       for (let others = -Infinity; others < 250; others++) {
         const response = await fetch('http://rates/');
         const text = await response.text();
@@ -131,22 +128,21 @@ it(
         await new Promise((resolve) => setTimeout(resolve, 20));
       }
     })()`,
-    );
-    const log = (): Promise<string> => space.kubectl('logs', 'job/load', '-c', 'client').catch(String);
-    await expect.poll(log, patience).toContain(`200 ${pod}`);
-    await expect(fetch(`http://${address}:3000/`)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
-    await space.kubectl('delete', 'pod', pod, '--wait=false');
-    await waitFor('Complete', 'job/load');
-    expect(
-      (await log())
-        .trim()
-        .split('\n')
-        .filter((line) => !line.startsWith('200 ')),
-    ).toEqual([]);
-  },
-);
+  );
+  const log = (): Promise<string> => space.kubectl('logs', 'job/load', '-c', 'client').catch(String);
+  await expect.poll(log, patience).toContain(`200 ${pod}`);
+  await expect(fetch(`http://${address}:3000/`)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
+  await space.kubectl('delete', 'pod', pod, '--wait=false');
+  await waitFor('Complete', 'job/load');
+  expect(
+    (await log())
+      .trim()
+      .split('\n')
+      .filter((line) => !line.startsWith('200 ')),
+  ).toEqual([]);
+});
 
-it('leads from an Ingress through the sidecar to the service (M25)', { timeout: 120_000 }, async () => {
+it('leads from an Ingress through the sidecar to the service (M25)', async () => {
   const annotation = '--annotation=easegress.ingress.kubernetes.io/mesh=true';
   await space.kubectl('create', 'ingress', 'shop', '--class=easegress', '--rule=mesh.test/*=stock:80', annotation);
   const address = await proxyAddress();

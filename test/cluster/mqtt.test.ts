@@ -34,14 +34,14 @@ beforeAll(async () => {
     { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'MQTTProxy', metadata: { name: 'devices' }, spec },
   ]);
   await space.kubectl('wait', 'mqttproxy/devices', '--for=condition=Programmed', '--timeout=90s');
-}, 300_000);
+});
 
 afterAll(async () => {
   await helm('rollback', 'easegress');
   await space.leave();
-}, 240_000);
+});
 
-it('delivers the messages of a client and of a service through the Services', { timeout: 180_000 }, async () => {
+it('delivers the messages of a client and of a service through the Services', async () => {
   const url = `mqtt://${await proxyAddress()}:1883`;
   const client = await vi.waitFor(
     () => connectAsync(url, { reconnectPeriod: 0, connectTimeout: 5000 }, false),

@@ -51,7 +51,7 @@ beforeAll(async () => {
     const answers = await Promise.all(Array.from({ length: 20 }, () => askAt(address, 'harbor.test')));
     return answers.every(({ status }) => status === 308);
   });
-}, 300_000);
+});
 
 afterAll(async () => {
   await space.leave();
@@ -63,7 +63,7 @@ afterAll(async () => {
     '--set',
     'nginxClass.enabled=false,nginxClass.publish=false,nginxSnippets=false',
   );
-}, 300_000);
+});
 
 function changeRelease(...line: string[]): Promise<void> {
   const { namespace } = inject('cluster');

@@ -44,9 +44,9 @@ afterAll(async () => {
   await command('helm', ['rollback', 'easegress', revision, '--namespace', namespace, '--wait', '--timeout', '110s']);
   // Those that end take their grace period, and the next test counts proxies.
   await until('the former ones are gone', async () => (await proxies()).length === 2, 100);
-}, 240_000);
+});
 
-describe('nothing is lost', { timeout: 240_000 }, () => {
+describe('nothing is lost', () => {
   it('while a backend is scaled from three Pods to one', async () => {
     const result = await under(target, async () => {
       await space.kubectl('scale', 'deployment/web', '--replicas=1');

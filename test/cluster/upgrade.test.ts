@@ -77,7 +77,7 @@ async function tags(): Promise<string[]> {
   return [...new Set(told.trim().split('\n'))];
 }
 
-describe('nothing is lost, and no status is written twice', { timeout: 240_000 }, () => {
+describe('nothing is lost, and no status is written twice', () => {
   it('in an upgrade', async () => {
     await exchange(
       'upgrade',
