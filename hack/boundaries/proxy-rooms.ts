@@ -168,7 +168,7 @@ export const proxyRooms: Readonly<Record<string, Room>> = {
     ],
   },
   // Sends spans and log records to collectors.
-  'proxy/otlp': { rooms: ['proxy/upstream/outbound.ts', ...contract] },
+  'proxy/otlp': { rooms: ['proxy/process/http2-client.ts', 'proxy/upstream/outbound.ts', ...contract] },
   'proxy/otlp/partial-success.ts': { rooms: contract, packages: ['@opentelemetry/otlp-transformer'] },
   // Rates, percentiles and history of the traffic, for the question `traffic`.
   'proxy/figures': {

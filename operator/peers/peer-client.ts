@@ -3,11 +3,12 @@
 //
 //   holder ─▶ connect ─▶ 200 ─▶ hello ─▶ what the report owes … ─▶ loss ─▶ wait (up to 5 s) ─▶ connect
 
-import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import type { ClientHttp2Stream } from 'node:http2';
 import { readHolder } from '#operator/kubernetes/holder.ts';
 import type { Clock } from '#proxy/process/clock.ts';
 import { encodeMessage } from '#proxy/contract/framing.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
+import { connectHttp2, type Http2Client } from '#proxy/process/http2-client.ts';
 import type { Log } from '#proxy/process/log.ts';
 import {
   fleetSince,
@@ -135,7 +136,7 @@ class PeerLink {
   onAccepted: () => void = () => undefined;
   private readonly options: PeerClientOptions;
   private readonly counts: { bytesOut: number };
-  private readonly session: ClientHttp2Session;
+  private readonly client: Http2Client;
   private readonly stream: ClientHttp2Stream;
   private readonly ended = Promise.withResolvers<string>();
   private readonly timers = new Map<'answer' | 'ping' | 'late' | 'gather', () => void>();
@@ -147,15 +148,16 @@ class PeerLink {
     this.options = options;
     this.counts = counts;
     this.over = this.ended.promise;
-    this.session = connect(`https://${address}`, {
+    this.client = connectHttp2(`https://${address}`, {
       ca: options.readCa(),
       servername: operatorName,
       settings: { enablePush: false },
     });
-    this.session.on('error', (error) => this.end(error.message));
-    this.session.on('close', () => this.end('the connection was closed'));
+    const { session } = this.client;
+    session.on('error', (error) => this.end(error.message));
+    session.on('close', () => this.end('the connection was closed'));
     const headers = { ':method': 'POST', ':path': peerPath, authorization: `Bearer ${token}` };
-    this.stream = this.session.request(headers, { endStream: false });
+    this.stream = session.request(headers, { endStream: false });
     this.timer('answer', answerMs, () => this.end('no answer'));
     this.stream.on('error', (error) => this.end(error.message));
     this.stream.on('close', () => this.end('the stream was closed'));
@@ -189,7 +191,7 @@ class PeerLink {
     this.options.report.stop();
     if (!this.stream.destroyed) this.stream.end();
     // What was written may still leave.
-    setImmediate(() => this.session.destroy());
+    setImmediate(() => this.client.destroy());
     this.ended.resolve(reason);
   }
 
@@ -236,7 +238,7 @@ class PeerLink {
   private ping(): void {
     this.timer('ping', pingMs, () => {
       this.timer('late', pingMs, () => this.end('the leader does not answer'));
-      this.session.ping(() => {
+      this.client.session.ping(() => {
         this.timer('late', 0, null);
         if (this.state !== 'over') this.ping();
       });

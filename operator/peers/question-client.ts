@@ -1,13 +1,14 @@
 // Asks the proxies of the other replicas. It connects to a replica at the first question and disconnects when nobody has
 // asked for a while. The protocol is in question-messages.ts.
 
-import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import type { ClientHttp2Stream } from 'node:http2';
 import { hostOf, readHolder } from '#operator/kubernetes/holder.ts';
 import type { ReadyReplica } from '#operator/kubernetes/live-replicas.ts';
 import { failedAt, fleetAnswerMs, joinAnswers, type AskFleet, type FleetAnswers } from '#operator/publish/ask-fleet.ts';
 import { encodeMessage } from '#proxy/contract/framing.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
 import type { Clock } from '#proxy/process/clock.ts';
+import { connectHttp2, type Http2Client } from '#proxy/process/http2-client.ts';
 import { questionPath, toAsker, type ToAsked, type ToAsker } from './question-messages.ts';
 import { readMessages } from './read-messages.ts';
 
@@ -111,7 +112,7 @@ interface OpenQuestion {
 class QuestionLink {
   private readonly clock: Clock;
   private readonly target: LinkTarget;
-  private readonly session: ClientHttp2Session;
+  private readonly client: Http2Client;
   private readonly stream: ClientHttp2Stream;
   private readonly open = new Map<number, OpenQuestion>();
   private cancelIdle: (() => void) | null = null;
@@ -122,10 +123,11 @@ class QuestionLink {
     this.clock = clock;
     this.target = target;
     const settings = { enablePush: false, initialWindowSize: 1024 * 1024 };
-    this.session = connect(`https://${target.address}`, { ca: readCa(), servername: operatorName, settings });
-    this.session.on('error', (error) => this.end(error.message));
+    this.client = connectHttp2(`https://${target.address}`, { ca: readCa(), servername: operatorName, settings });
+    const { session } = this.client;
+    session.on('error', (error) => this.end(error.message));
     const headers = { ':method': 'POST', ':path': questionPath, authorization: `Bearer ${target.token}` };
-    this.stream = this.session.request(headers, { endStream: false });
+    this.stream = session.request(headers, { endStream: false });
     this.stream.on('error', (error: Error) => this.end(messageOf(error.cause ?? error)));
     for (const event of ['end', 'close']) this.stream.on(event, () => this.end('it closed the connection'));
     this.stream.on('response', ({ ':status': status }) => {
@@ -163,7 +165,7 @@ class QuestionLink {
     this.cancelIdle?.();
     this.target.ended();
     for (const { finish } of this.open.values()) finish(reason);
-    this.session.destroy();
+    this.client.destroy();
   }
 
   private take(message: ToAsker): void {

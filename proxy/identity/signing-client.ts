@@ -1,9 +1,9 @@
 // Asks one operator to sign a public key. The operator is verified as for the push stream.
 
-import { connect } from 'node:http2';
 import { encodeMessage, MessageDecoder } from '#proxy/contract/framing.ts';
 import { signingPath, signingResponse, type SigningResponse } from '#proxy/contract/mesh-identity.ts';
 import { operatorName } from '#proxy/contract/messages.ts';
+import { connectHttp2 } from '#proxy/process/http2-client.ts';
 import { refusedSidecar } from '#proxy/sources/stream.ts';
 
 export type Signed = Extract<SigningResponse, { type: 'signed' }>;
@@ -31,12 +31,12 @@ export async function requestCertificate(call: SigningCall): Promise<Signed> {
   const { promise, resolve, reject } = Promise.withResolvers<Signed>();
   const fail = (reason: string): void => reject(new Error(reason));
   const stop = (): void => fail('stopping');
-  const session = connect(`https://${address}`, { ca, servername: operatorName });
+  const client = connectHttp2(`https://${address}`, { ca, servername: operatorName });
   const late = setTimeout(() => fail('the operator does not answer'), timeoutMs);
   signal.addEventListener('abort', stop);
   try {
-    session.on('error', reject);
-    const stream = session.request({
+    client.session.on('error', reject);
+    const stream = client.session.request({
       ...headers,
       ':method': 'POST',
       ':path': signingPath,
@@ -64,6 +64,6 @@ export async function requestCertificate(call: SigningCall): Promise<Signed> {
   } finally {
     clearTimeout(late);
     signal.removeEventListener('abort', stop);
-    session.destroy();
+    client.destroy();
   }
 }

@@ -3,12 +3,13 @@
 // adds 474 KB. Queueing and retries are in export-queue.ts.
 
 import { Agent as HttpAgent, type IncomingMessage, request as requestPlainly } from 'node:http';
-import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
+import type { IncomingHttpHeaders } from 'node:http2';
 import { Agent as HttpsAgent, request as requestSecurely } from 'node:https';
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Collector } from '#proxy/contract/collector.ts';
+import { connectHttp2, type Http2Client } from '#proxy/process/http2-client.ts';
 import type { Outbound } from '#proxy/upstream/outbound.ts';
 import { ExportError } from './export-error.ts';
 import { retryDelayIn } from './retry-info.ts';
@@ -156,21 +157,21 @@ function grpcClient(
     te: 'trailers',
     ...(collector.gzip ? { 'grpc-encoding': 'gzip' } : {}),
   };
-  let session: ClientHttp2Session | null = null;
+  let client: Http2Client | null = null;
   const close = (): void => {
-    session?.destroy();
-    session = null;
+    client?.destroy();
+    client = null;
   };
   return {
     async send(body, signal) {
       outbound.checkHost(hostname);
       const message = framed(collector.gzip ? await compress(body) : body, collector.gzip);
-      if (session === null || session.closed || session.destroyed) {
+      if (client === null || client.session.closed || client.session.destroyed) {
+        client = connectHttp2(origin, { lookup: outbound.lookup, ca: collector.ca });
         // The error of a session also reaches its streams.
-        session = connect(origin, { lookup: outbound.lookup, ca: collector.ca }).on('error', () => {});
-        session.unref();
+        client.session.on('error', () => {}).unref();
       }
-      const stream = session.request(headers, { signal });
+      const stream = client.session.request(headers, { signal });
       const fields: IncomingHttpHeaders = {};
       const chunks = firstChunks(stream);
       try {

@@ -5,10 +5,11 @@
 //
 // TLS is verified against the CA it was given and nothing else. The token is read again for every connection.
 
-import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import type { ClientHttp2Stream } from 'node:http2';
 import { encodeMessage, FramingError, MessageDecoder } from '#proxy/contract/framing.ts';
 import { maxMessageBytes, streamPath, toProxy } from '#proxy/contract/messages.ts';
 import { serviceClaimHeader } from '#proxy/contract/sidecar.ts';
+import { connectHttp2, type Http2Client } from '#proxy/process/http2-client.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { lookUp, OperatorAddresses } from './operator-addresses.ts';
 import { StreamConversation, type Connection, type ProxySelf } from './stream-conversation.ts';
@@ -173,7 +174,7 @@ class Link implements Connection {
   onAcknowledged: () => void = () => {};
   private readonly options: Required<StreamSourceOptions>;
   private readonly signal: AbortSignal;
-  private readonly session: ClientHttp2Session;
+  private readonly client: Http2Client;
   private readonly stream: ClientHttp2Stream;
   private readonly ended = Promise.withResolvers<Ended>();
   private readonly timers = new Set<NodeJS.Timeout>();
@@ -188,11 +189,12 @@ class Link implements Connection {
     this.signal = signal;
     this.token = target.token;
     const { serverName } = options;
-    this.session = connect(`https://${target.address}`, { ca: target.ca, servername: serverName, settings });
-    this.session.on('connect', () => this.session.setLocalWindowSize(windowBytes));
-    this.session.on('error', (error) => this.end(messageOf(error)));
-    this.session.on('close', () => this.end('connection closed'));
-    this.stream = this.session.request(
+    this.client = connectHttp2(`https://${target.address}`, { ca: target.ca, servername: serverName, settings });
+    const { session } = this.client;
+    session.on('connect', () => session.setLocalWindowSize(windowBytes));
+    session.on('error', (error) => this.end(messageOf(error)));
+    session.on('close', () => this.end('connection closed'));
+    this.stream = session.request(
       { ...options.headers, ':method': 'POST', ':path': streamPath, authorization: `Bearer ${target.token}` },
       { endStream: false },
     );
@@ -261,10 +263,10 @@ class Link implements Connection {
 
   /** Finds out that the other end is gone although the connection looks open. */
   private ping(): void {
-    if (this.session.destroyed) return;
+    if (this.client.session.destroyed) return;
     const late = setTimeout(() => this.end('operator does not respond to pings'), this.options.times.ping);
     this.timers.add(late);
-    this.session.ping(() => {
+    this.client.session.ping(() => {
       clearTimeout(late);
       this.timers.delete(late);
     });
@@ -295,7 +297,7 @@ class Link implements Connection {
     this.ended.resolve({ reason, useful: this.useful });
     if (!this.stream.destroyed) this.stream.end();
     // What was written (a nack) may still leave; then the socket must not linger.
-    setImmediate(() => this.session.destroy());
+    setImmediate(() => this.client.destroy());
   }
 }
 

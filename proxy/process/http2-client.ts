@@ -1,0 +1,28 @@
+// An HTTP/2 client whose socket ends with its session. Node's `session.destroy()` only asks the socket to finish
+// writing. If the other side has vanished, that socket stays open for minutes and keeps the process from exiting.
+
+import { connect, type ClientHttp2Session, type SecureClientSessionOptions } from 'node:http2';
+
+export interface Http2Client {
+  readonly session: ClientHttp2Session;
+  /** Use this instead of `session.destroy()`. */
+  destroy(): void;
+}
+
+/** How long what was already written may take to leave. */
+const flushMs = 1000;
+
+export function connectHttp2(origin: string, options: SecureClientSessionOptions): Http2Client {
+  const socket = new AbortController();
+  const abortable = { ...options, signal: socket.signal };
+  const session = connect(origin, abortable);
+  return {
+    session,
+    destroy() {
+      const { connecting } = session;
+      session.destroy();
+      if (connecting) socket.abort();
+      else setTimeout(() => socket.abort(), flushMs).unref();
+    },
+  };
+}
