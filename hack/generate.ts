@@ -4,17 +4,18 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { alertRules, chartAlertRules } from './generate/alerts.ts';
 import { buildLock } from './generate/build-lock.ts';
 import { checkBundle } from './generate/crd-bundle.ts';
 import { crdYaml } from './generate/crd.ts';
 import { dashboardFiles } from './generate/dashboards.ts';
 import { insertFields } from './generate/filter-readme.ts';
-import { diagnosticsPage, filtersPage, resourcesPage } from './generate/pages.ts';
-import { folderOf } from './generate/names.ts';
 import { limitsPage } from './generate/limits.ts';
+import { folderOf } from './generate/names.ts';
 import { nginxAnnotationsPage } from './generate/nginx-annotations.ts';
+import { diagnosticsPage, filtersPage, resourcesPage } from './generate/pages.ts';
 import { rolesTemplate } from './generate/roles.ts';
 import { valuesSchema } from './generate/values-schema.ts';
 
@@ -26,7 +27,7 @@ const chartMonitoring = 'charts/easegress/files/monitoring';
 /** Path in the tree → its contents. */
 export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>();
-  const ownKinds = resourceKinds.filter((kind) => kind.group === ownGroup);
+  const ownKinds = kinds.all.filter((kind) => kind.group === ownGroup);
   checkBundle(ownKinds.map((kind) => crdYaml(kind)));
   for (const kind of ownKinds) {
     const name = `${ownGroup}_${kind.plural}.yaml`;

@@ -130,8 +130,7 @@ async function runDataThread(): Promise<void> {
   const { role } = workerData as { role?: string };
   if (role === hashThreadRole) return runHashThread();
   if (role !== dataThreadRole) throw new Error(`the command runs in no thread of role ${String(role)}`);
-  const { runThread } = await import('#proxy/data-plane/thread.ts');
-  runThread();
+  await import('#proxy/thread.ts');
 }
 
 async function runOperatorCommand(argv: readonly string[]): Promise<number> {
@@ -210,11 +209,9 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const { files, rest, more } = takeFiles(argv);
   if (files === '') return complain('easegress run: set the folder or file with manifests, as in -f config/samples', 2);
   if (more) return complain('easegress run: -f can only be used once; put the files into one folder', 2);
-  const { takeIngressFlags } = await import('./settings/ingress.ts');
   const { takeSettings } = await import('#proxy/process/flags.ts');
   const { besideProxySettings, openBesideProxy } = await import('./startup/open-beside-proxy.ts');
-  const { settings: own, rest: others } = takeSettings(besideProxySettings, rest, process.env);
-  const { ingress, rest: ofProxy } = takeIngressFlags(others, process.env);
+  const { settings: own, rest: ofProxy } = takeSettings(besideProxySettings, rest, process.env);
   const useless = await remoteFlag(ofProxy);
   if (useless !== undefined)
     return complain(`easegress run: ${useless} is only for \`easegress proxy\`; run includes its operator`, 2);
@@ -223,16 +220,8 @@ async function runBoth(argv: readonly string[]): Promise<number> {
   const settings = readProxySettings(ofProxy, runEnvironment(process.env, process.stderr));
   await speak(settings);
   const { runProxy } = await import('#proxy/main.ts');
-  const { policyFlags } = await import('#proxy/runner/settings.ts');
   const { localSource } = await import('./startup/local-source.ts');
-  const operator = await openBesideProxy({
-    ...own,
-    files,
-    ingress,
-    loadRouter,
-    proxy: settings,
-    runnerFlags: policyFlags(settings),
-  });
+  const operator = await openBesideProxy({ settings: { ...own, files }, loadRouter, proxy: settings });
   try {
     const { control, log, pages } = operator;
     const source = (): UnitSource => localSource(control.sessions, settings.name, log);
@@ -277,18 +266,17 @@ async function showHelp(argv: readonly string[]): Promise<number> {
   const { describeFlags } = await import('#proxy/process/flags.ts');
   const { operatorSettingsSchema } = await import('./settings/settings.ts');
   const { besideProxySettings } = await import('./startup/open-beside-proxy.ts');
-  const { ingressSettingsSchema } = await import('./settings/ingress.ts');
   const { proxySettingsSchema } = await import('#proxy/settings.ts');
   const { runnerSettingsSchema } = await import('#proxy/runner/settings.ts');
   const { sidecarSettingsSchema } = await import('#proxy/sidecar/settings.ts');
   const { commandHelp } = await import('./commands/help.ts');
   const { atTerminal } = await import('./settings/run-environment.ts');
   const flags: Readonly<Record<string, string>> = {
-    operator: describeFlags(operatorSettingsSchema),
+    operator: describeFlags(operatorSettingsSchema()),
     proxy: describeFlags(proxySettingsSchema),
     runner: describeFlags(runnerSettingsSchema),
     sidecar: describeFlags(sidecarSettingsSchema),
-    run: `${describeFlags(ingressSettingsSchema.extend(besideProxySettings.shape).extend(proxySettingsSchema.shape), {
+    run: `${describeFlags(besideProxySettings.safeExtend(proxySettingsSchema.shape), {
       without: remoteSettings,
       first: [['-f, --files PATH', 'folder or file with manifests']],
     })}\n${atTerminal}\n`,

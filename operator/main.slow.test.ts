@@ -21,6 +21,7 @@ import { systemClock } from '#proxy/process/clock.ts';
 import { loadRouter } from '#test/support/router.ts';
 import { readOperatorSettings } from './settings/settings.ts';
 import { openWriting } from './status/writing/open-writing.ts';
+import { optionsOf } from '#test/support/extensions.ts';
 
 let dir = '';
 beforeEach(async () => {
@@ -173,7 +174,9 @@ describe('an operator over files', () => {
       },
     );
     await using control = await startControl({
-      source: await folderSource(dir),
+      source: await folderSource(dir, optionsOf()),
+      compiling: optionsOf(),
+      extend: async () => [],
       log: silent,
       print: () => {},
       writing,

@@ -13,14 +13,13 @@ import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts'
 import { createMetrics } from '#proxy/process/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import type { LoadRouter } from '#operator/commands/explain/request.ts';
+import type { StartContext, Extension } from '#operator/extension.ts';
+import { RunningExtensions } from '#operator/startup/combine.ts';
+import { extensions } from '#operator/startup/extensions.ts';
 import { openCluster } from './kubernetes/open-cluster.ts';
 import type { PushServer } from './publish/server.ts';
-import { registerAnnouncementMetrics } from './registries/announce/metrics.ts';
-import { registerRegistryMetrics } from './registries/metrics.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
-import { nginxOptionsOf } from './settings/ingress.ts';
 import type { OperatorSettings } from './settings/settings.ts';
-import { openInstances } from './sidecars/open-instances.ts';
 import { registerWatchMetrics } from './sources/watch-metrics.ts';
 import { startControl, type Control, type ControlOptions } from './startup/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
@@ -28,16 +27,9 @@ import { watchDefaultCertificate } from './startup/default-certificate-watch.ts'
 import type { OperatorKit } from './startup/kit.ts';
 import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
-import { openAnnouncements } from './startup/open-announcements.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
 import { joinFleet, openPush, type Fleet, type FleetKit } from './startup/open-fleet.ts';
-import { openFunctions } from './startup/open-functions.ts';
-import { openGateways } from './startup/open-gateways.ts';
 import { openIdentity } from './startup/open-identity.ts';
-import { openMqttApi } from './startup/open-mqtt-api.ts';
-import { openPurges } from './startup/open-purges.ts';
-import { knativeGatewayOf } from './settings/knative.ts';
-import { announcePolicyOf, registryPolicyOf } from './settings/registries.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
 import { openWriting } from './status/writing/open-writing.ts';
@@ -56,6 +48,8 @@ export interface Operator extends AsyncDisposable {
 export interface OperatorOptions {
   /** The console explains requests with the router that serves them. */
   readonly loadRouter: LoadRouter;
+  /** Default: the list in startup/extensions.ts. */
+  readonly extensions?: readonly Extension[];
   readonly log?: Log;
   readonly print?: (line: string) => void;
   /** Aborts a start that is waiting for the initial sync. */
@@ -74,7 +68,9 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const metrics = createMetrics(log);
   run.use(watchClockJumps({ metrics, log }));
   const client = settings.kubernetes ? await openClient(settings, process.env, { log, run }) : null;
-  const cluster = client === null ? null : clusterSource(settings, client, log);
+  const { extensions: list = extensions } = options;
+  const compiling = compilerOptionsOf(settings, list);
+  const cluster = client === null ? null : clusterSource(compiling, client, log);
   let notReady = (): string | null => cluster?.blocked ?? 'the initial sync has not finished';
   const { admin: address, debugPort } = settings;
   const admin = run.use(await startAdmin({ address, debugPort, metrics, log, notReady: () => notReady() }));
@@ -83,35 +79,43 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const kit: OperatorKit = { client, cluster, leadership: replica.leadership, admin, metrics, log, run, ...abortable };
 
   const identity = await openIdentity(settings, kit);
-  const compiling = compilerOptionsOf(settings);
   const hosts = await openHostRecord(settings, kit);
   const objects = await openSource(settings, compiling, kit);
   const recorded = hosts?.join(objects) ?? { source: objects };
   let fleet: Fleet | null = null;
-  const writing = openStatusWriting(settings, () => replica.elected === null || fleet?.peers?.complete === true, kit);
+  const fleetKnown = (): boolean => replica.elected === null || fleet?.peers?.complete === true;
+  const { cluster: inCluster, ...writing } = openStatusWriting(settings, fleetKnown, kit);
   const start = options.control ?? startControl;
-  const { start: functions, follow } = openFunctions(settings, kit, writing.writing);
-  const runner = { env: process.env, argv: [] };
-  const registries = { policy: registryPolicyOf(settings, process.env) };
+  const { leadership } = replica;
+  const extended = new RunningExtensions(list, {
+    settings,
+    env: process.env,
+    leadership,
+    cluster: inCluster,
+    proxy: null,
+  });
   const control = run.use(
-    await start({ ...recorded, compiling, functions, registries, log, print, runner, ...abortable, ...writing }),
+    await start({ ...recorded, compiling, extend: extended.start, log, print, ...abortable, ...writing }),
   );
   await hosts?.start();
 
   const parts: FleetKit = { ...kit, replica, identity, control };
   fleet = joinFleet(settings, parts);
-  follow(fleet.sharing);
-  if (client === null) await openInstances(settings.stateDir, parts);
-  const push = await openPush(settings, fleet, parts);
+  const offered = { verifier: identity.verifier, handlers: new Map(fleet.doors) };
+  const webhook = {};
+  await extended.open({
+    control,
+    admin,
+    metrics,
+    run,
+    fleet: { identity, sharing: fleet.sharing, push: offered, webhook },
+  });
+  const push = await openPush(settings, fleet, offered, parts);
   const { store, compiler: compiled } = control;
-  await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority });
-  openPurges(settings, control, kit);
-  await openMqttApi(settings, control, kit);
-  const announcePolicy = announcePolicyOf(registries.policy, settings);
-  registerAnnouncementMetrics(metrics, run.use(openAnnouncements(control, kit, announcePolicy)));
+  await openAdmission(settings, { ...kit, store, compiling, compiled, authority: identity.authority, webhook });
   openMonitoring(settings, fleet, parts);
   const consoleLink = await openOperatorConsole(settings, options.loadRouter, parts);
-  run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }));
+  run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }, extended));
 
   const { yields } = fleet;
   notReady = () => (yields() ? `the watches on the API server have stalled: ${cluster?.stalled().join(', ')}` : null);
@@ -128,36 +132,22 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   };
 }
 
-/** Status and the Services of Gateways are only written in a cluster. */
+/** Status is only written in a cluster. */
 function openStatusWriting(
   settings: OperatorSettings,
   fleetKnown: () => boolean,
   kit: OperatorKit,
-): Pick<ControlOptions, 'writing' | 'onFacts'> {
+): Pick<ControlOptions, 'writing'> & Pick<StartContext, 'cluster'> {
   const { client, cluster: source, leadership, log, run } = kit;
-  if (client === null || source === null) return {};
-  const nginx = nginxOptionsOf(settings);
-  const knative = knativeGatewayOf(settings);
-  const gateways = openGateways(settings, kit);
-  const writing = openWriting(settings, {
-    client,
-    source,
-    leadership,
-    fleetKnown,
-    nginx,
-    knative,
-    gatewayAddresses: gateways,
-    clock: systemClock,
-    log,
-  });
-  return { writing: run.use(writing), onFacts: (facts) => gateways?.take(facts) };
+  if (client === null || source === null) return { cluster: null };
+  const writing = run.use(openWriting(settings, { client, source, leadership, fleetKnown, clock: systemClock, log }));
+  return { writing, cluster: { client, source, addresses: writing.addresses } };
 }
 
 /** Metrics, debug pages and the expiry check of the default certificate. */
 function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, kit: FleetKit): void {
   const { client, cluster, control, admin, metrics, log, run } = kit;
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
-  registerRegistryMetrics(metrics, control.registries);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateKit = { store: control.store, metrics, clock: systemClock, wallClock, log };

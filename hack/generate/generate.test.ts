@@ -3,15 +3,15 @@ import path from 'node:path';
 import { load } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { filters } from '#test/support/all-filters.ts';
 import { filterKinds, filterMetrics } from '#proxy/filters/index.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { walkFields } from '#proxy/primitives/shape.ts';
-import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
-import type { RawObject } from '#operator/resources/object.ts';
 import { readFilter } from '#operator/resources/filter-entry.ts';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import { fileSource } from '#operator/sources/files.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import { filters } from '#test/support/all-filters.ts';
+import { parseObject, fileSource } from '#test/support/extensions.ts';
 import { generateAll } from '../generate.ts';
 import { folderOf } from './names.ts';
 import { merge, structuralSchema, type Structural } from './structural.ts';
@@ -99,7 +99,7 @@ describe('the filter folders, lists, documents and samples', () => {
     for (const schema of active) expect(text, schema.kind).toContain(`"kind":"${schema.kind}"`);
     const shown = new Set(objects.map((object) => object.kind));
     // The manual shows the features that have to be enabled first.
-    const sampled = resourceKinds.filter(({ feature, fetch }) => feature === undefined && fetch !== 'metadata');
+    const sampled = kinds.all.filter(({ feature, fetch }) => feature === undefined && fetch !== 'metadata');
     for (const { kind } of sampled) expect(shown.has(kind), kind).toBe(true);
     for (const object of objects) {
       const { value, diagnostics } = parseObject(object);
@@ -136,7 +136,7 @@ describe('folderOf', () => {
 
 describe('schemas', () => {
   const all = [
-    ...resourceKinds.filter((kind) => kind.group === ownGroup).map((kind) => [kind.kind, kind.schema] as const),
+    ...kinds.all.filter((kind) => kind.group === ownGroup).map((kind) => [kind.kind, kind.schema] as const),
     ...[...filterSchemas.values()].map((schema) => [schema.kind, schema.spec] as const),
   ];
 
@@ -151,7 +151,7 @@ describe('schemas', () => {
 });
 
 describe('the CRDs', () => {
-  const own = resourceKinds.filter((kind) => kind.group === ownGroup).map((kind) => kind.plural);
+  const own = kinds.all.filter((kind) => kind.group === ownGroup).map((kind) => kind.plural);
 
   it.each(own)('of %s keep the rules of structural schemas', async (plural) => {
     const text = await readFile(path.join(root, `crds/${ownGroup}_${plural}.yaml`), 'utf8');

@@ -1,7 +1,6 @@
 // Easegress's admin API: its routes over the control plane of a folder.
 
-import type { CompilerOptions } from '#operator/compile/compile.ts';
-import { mqttRoutes, type MqttApiKit } from '#operator/mqtt-api/routes.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { StatusTable } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
@@ -19,7 +18,6 @@ export interface AdminApiKit {
     readonly store: Store;
     readonly statuses: StatusTable;
     readonly sessions: Sessions;
-    readonly questions: MqttApiKit['questions'];
     readonly loop: { readonly quiet: boolean };
   };
   /** The folder or file with manifests. */
@@ -32,12 +30,11 @@ export function adminRoutes({ control, files, compiling, metrics }: AdminApiKit)
   const { store, statuses, sessions, loop } = control;
   const isServed = (): boolean =>
     loop.quiet && sessions.rows().every(({ quarantined, version, wanted }) => quarantined || version === wanted);
-  const objects = { store, compiling, folder: new ManifestFolder({ files, store, isServed }) };
+  const objects = { store, compiling, folder: new ManifestFolder({ files, store, isServed, kinds: compiling.kinds }) };
   return [
     ...objectRoutes({ ...objects, statuses, statusOf: (some) => objectStatuses(control, some) }),
-    ...infoRoutes({ proxies: () => sessions.rows(), metrics }),
+    ...infoRoutes({ kinds: compiling.kinds, proxies: () => sessions.rows(), metrics }),
     ...customDataRoutes(new CustomData(objects)),
     ...wasmRoutes((...question) => sessions.askAll(...question)),
-    ...mqttRoutes(control),
   ];
 }

@@ -129,9 +129,11 @@ export class CustomData {
     const after = Object.entries({ ...this.stated(kind, field), ...changes });
     spec[field] = Object.fromEntries(after.filter(([, text]) => text !== null));
     const body = writeYaml(
-      holder === undefined ? { apiVersion: 'v1', kind, metadata: { name }, ...spec } : storedForm({ ...holder, spec }),
+      holder === undefined
+        ? { apiVersion: 'v1', kind, metadata: { name }, ...spec }
+        : storedForm({ ...holder, spec }, this.kit.compiling.kinds),
     );
-    await save(sentIn({ body, query: {} }), this.kit);
+    await save(sentIn({ body, query: {} }, this.kit.compiling.kinds), this.kit);
   }
 }
 

@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { readYaml } from '#operator/sources/yaml.ts';
 import type { Store } from '#operator/store/store.ts';
 import { CustomData } from './custom-data.ts';
 import { ManifestFolder } from './folder.ts';
 import type { ObjectKit } from './objects.ts';
+import { readDocument, optionsOf } from '#test/support/extensions.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 const pipeline = (name: string): string => `{ kind: Pipeline, name: ${name} }`;
 const objectsIn = (text: string, file = ''): RawObject[] =>
@@ -24,7 +25,7 @@ beforeEach(async () => {
   await mkdir((files = join(dir, 'enabled')));
   // This store has already noticed every removal.
   const store = { get: () => undefined } as unknown as Store;
-  folder = new ManifestFolder({ files, store, isServed: () => true });
+  folder = new ManifestFolder({ files, store, isServed: () => true, kinds });
 });
 afterEach(() => rm(dir, { recursive: true }));
 
@@ -61,7 +62,7 @@ function customData(kind: string, fields: string): { data: CustomData; saved: Ra
   const kit = {
     store: { get: (key: string) => (key.startsWith(kind) ? holder : undefined) },
     folder: { put: (object: RawObject) => Promise.resolve(void saved.push(object)) },
-    compiling: {},
+    compiling: optionsOf(),
   };
   return { data: new CustomData(kit as unknown as ObjectKit), saved };
 }

@@ -4,15 +4,17 @@
 import { readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { decodeText } from '#operator/sources/text.ts';
 import { maxFileBytes, readYaml } from '#operator/sources/yaml.ts';
 import type { Store } from '#operator/store/store.ts';
-import { sameValue } from '#proxy/primitives/same-value.ts';
 import { withDocument, withDocumentAdded } from './manifest-edits.ts';
 import { ApiError } from './route.ts';
 
 export interface FolderKit {
+  readonly kinds: Kinds;
   /** The folder or file with manifests. */
   readonly files: string;
   readonly store: Store;
@@ -43,7 +45,9 @@ export class ManifestFolder {
     const isJson = /\.json$/i.test(file) && readYaml(text).documents.length <= 1 && known !== undefined;
     const stored = isJson ? JSON.stringify(readYaml(document).documents[0]?.value, null, 2) : document;
     const edited =
-      known === undefined ? withDocumentAdded(text, stored) : withDocument(text, { keys: [key], file: name }, stored);
+      known === undefined
+        ? withDocumentAdded(text, stored)
+        : withDocument(text, { keys: [key], file: name, kinds: this.kit.kinds }, stored);
     await writeText(file, edited);
     await this.takesEffect(name, () => sameObject(this.kit.store.get(key), object));
   }
@@ -55,7 +59,11 @@ export class ManifestFolder {
     const edits: { place: string; file: string; left: string }[] = [];
     for (const [place, some] of Map.groupBy(objects, placeOf)) {
       const file = await this.fileAt(place);
-      const left = withDocument(await readText(file), { keys: some.map(keyOf), file: path.basename(file) }, null);
+      const left = withDocument(
+        await readText(file),
+        { keys: some.map(keyOf), file: path.basename(file), kinds: this.kit.kinds },
+        null,
+      );
       edits.push({ place, file, left });
     }
     for (const { place, file, left } of edits) {

@@ -2,20 +2,21 @@
 // with that text keeps the stored secret, so that scripts can read, change and write it.
 
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
-import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
-import type { RawObject } from '#operator/resources/object.ts';
-import { redactedObject } from '#operator/resources/redacted.ts';
 import { redactedText } from '#proxy/primitives/redact.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { redactedObject } from '#operator/resources/redacted.ts';
 
-export function isOwnKind(kind: string): boolean {
-  return resourceKindsByName.get(kind)?.group === ownGroup;
+export function isOwnKind(kind: string, kinds: Kinds): boolean {
+  return kinds.get(kind)?.group === ownGroup;
 }
 
 /** Our kinds have Easegress's form, and the others that of Kubernetes. */
-export function shownForm(object: RawObject, createdAt: string): Mapping {
-  const shown = redacted(object);
-  if (!isOwnKind(object.kind)) return manifestOf(shown);
+export function shownForm(object: RawObject, createdAt: string, kinds: Kinds): Mapping {
+  const shown = redacted(object, kinds);
+  if (!isOwnKind(object.kind, kinds)) return manifestOf(shown, kinds);
   const { name, kind, namespace, labels, spec } = shown;
   return {
     name,
@@ -29,15 +30,15 @@ export function shownForm(object: RawObject, createdAt: string): Mapping {
 }
 
 /** The document that defines the object in a file, with its secrets. */
-export function storedForm(object: RawObject): Mapping {
-  if (!object.imported) return manifestOf(object);
+export function storedForm(object: RawObject, kinds: Kinds): Mapping {
+  if (!object.imported) return manifestOf(object, kinds);
   const { name, kind, namespace, labels, spec } = object;
   return { name, kind, ...withoutEmpty({ namespace: namespace === 'default' ? '' : namespace, labels }), ...spec };
 }
 
 /** `sent`, with the secrets of `known` in the places where it has what was shown instead of them. */
-export function withStoredSecrets(sent: RawObject, known: RawObject): RawObject {
-  const shown = redacted(known);
+export function withStoredSecrets(sent: RawObject, known: RawObject, kinds: Kinds): RawObject {
+  const shown = redacted(known, kinds);
   return {
     ...sent,
     // Restoring keeps the type of a mapping.
@@ -60,13 +61,13 @@ export function placeholderIn(value: unknown, path = ''): string | null {
   return null;
 }
 
-function redacted(object: RawObject): RawObject {
+function redacted(object: RawObject, kinds: Kinds): RawObject {
   // The redacted copy has the fields of the object.
-  return redactedObject(object) as RawObject;
+  return redactedObject(object, kinds) as RawObject;
 }
 
-function manifestOf({ kind, namespace, name, labels, annotations, createdAt, spec }: RawObject): Mapping {
-  const { group = '', version = '', apiKind = kind, body } = resourceKindsByName.get(kind) ?? {};
+function manifestOf({ kind, namespace, name, labels, annotations, createdAt, spec }: RawObject, kinds: Kinds): Mapping {
+  const { group = '', version = '', apiKind = kind, body } = kinds.get(kind) ?? {};
   return {
     apiVersion: group === '' ? version : `${group}/${version}`,
     kind: apiKind,

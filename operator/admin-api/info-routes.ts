@@ -1,21 +1,22 @@
 // The routes that describe the gateway itself: health, kinds, filters, members and metrics.
 
 import { z } from 'zod';
-import type { SessionRow } from '#operator/publish/sessions.ts';
-import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
-import { writeYaml } from '#operator/sources/yaml.ts';
 import type { FilterSchema } from '#proxy/contract/filter-schema.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { build } from '#proxy/process/build.ts';
+import type { SessionRow } from '#operator/publish/sessions.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import { writeYaml } from '#operator/sources/yaml.ts';
 import { aliasesOf, kindNamed } from './objects.ts';
 import { ApiError, route, type Call, type Route } from './route.ts';
 
 export interface InfoKit {
+  readonly kinds: Kinds;
   readonly proxies: () => readonly SessionRow[];
   readonly metrics: () => Promise<string>;
 }
 
-const ownKinds = resourceKinds.filter(({ group }) => group === ownGroup);
 const filters = '/metadata/objects/pipeline/filters';
 /** egctl finds the status of an object by its category. */
 const categories: Readonly<Record<string, string>> = {
@@ -30,7 +31,8 @@ const templates: Readonly<Record<string, object>> = {
   Pipeline: { filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://127.0.0.1:3000' }] }] }] },
 };
 
-export function infoRoutes({ proxies, metrics }: InfoKit): Route[] {
+export function infoRoutes({ kinds, proxies, metrics }: InfoKit): Route[] {
+  const ownKinds = kinds.all.filter(({ group }) => group === ownGroup);
   return [
     route('GET', '/healthz', () => null),
     route('GET', '/about', () => ({ text: `easegress ${build} (Node ${process.versions.node})\n` })),
@@ -45,7 +47,7 @@ export function infoRoutes({ proxies, metrics }: InfoKit): Route[] {
       })),
     })),
     route('GET', '/objects-yaml/{kind}/{name}', ({ params: { kind: typed = '', name } }) => {
-      const kind = kindNamed(typed);
+      const kind = kindNamed(typed, kinds);
       return { text: writeYaml({ name, kind, ...templates[kind] }), type: 'text/x-yaml' };
     }),
     route('GET', '/status/members', () => ({ value: proxies().map(memberOf) })),

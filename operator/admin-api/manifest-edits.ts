@@ -2,8 +2,9 @@
 // comments.
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { documentTexts, readYaml } from '#operator/sources/yaml.ts';
 import { ApiError } from './route.ts';
 
@@ -14,11 +15,11 @@ export function withDocumentAdded(text: string, document: string): string {
 /** Replaces every document that defines the objects, or removes it if `document` is null. `file` is for messages. */
 export function withDocument(
   text: string,
-  { keys, file }: { keys: readonly string[]; file: string },
+  { keys, file, kinds }: { keys: readonly string[]; file: string; kinds: Kinds },
   document: string | null,
 ): string {
   const wanted = new Set(keys);
-  const parts = documentTexts(text).map((part) => ({ part, ...contentsOf(part) }));
+  const parts = documentTexts(text).map((part) => ({ part, ...contentsOf(part, kinds) }));
   const hits = new Set(parts.filter((one) => one.keys.some((key) => wanted.has(key))));
   const found = new Set([...hits].flatMap((one) => one.keys));
   if (keys.some((key) => !found.has(key))) {
@@ -39,9 +40,9 @@ export function withDocument(
 }
 
 /** `hasMore`: it is a list that may have entries which are not read here, such as a Deployment. */
-function contentsOf(part: string): { keys: string[]; hasMore: boolean } {
+function contentsOf(part: string, kinds: Kinds): { keys: string[]; hasMore: boolean } {
   const values = readYaml(part).documents.map(({ value }) => value);
-  const read = values.map((value) => readDocument(value, ''));
+  const read = values.map((value) => readDocument(value, '', kinds));
   const isList =
     values.length > 1 || values.some((value) => Array.isArray(value) || (isMapping(value) && 'items' in value));
   return {

@@ -14,7 +14,7 @@ export interface ObjectRouteKit extends ObjectKit {
 }
 
 export function objectRoutes(kit: ObjectRouteKit): Route[] {
-  const { store, folder, statuses, statusOf } = kit;
+  const { folder, statuses, statusOf } = kit;
   const conditionsOf = (object: RawObject): unknown => {
     const { kind, namespace, name, location } = object;
     const { conditions = [], diagnostics = [] } = statuses.all.get(keyOf(object)) ?? {};
@@ -32,31 +32,33 @@ export function objectRoutes(kit: ObjectRouteKit): Route[] {
     route('POST', '/objects', (call) => create(call, kit)),
     route('DELETE', '/objects', async ({ query }) => {
       if (!isTrue(query['all'])) throw new ApiError(400, 'name an object, or add ?all=true to delete all of them');
-      await folder.remove(selected(store, query));
+      await folder.remove(selected(kit, query));
       return null;
     }),
-    route('GET', '/objects/{name}', async (call) => ({ value: (await shown([named(store, call)], kit))[0] })),
+    route('GET', '/objects/{name}', async (call) => ({ value: (await shown([named(kit, call)], kit))[0] })),
     route('PUT', '/objects/{name}', (call) => update(call, kit)),
     route('DELETE', '/objects/{name}', async (call) => {
-      await folder.remove([named(store, call)]);
+      await folder.remove([named(kit, call)]);
       return null;
     }),
     route('GET', '/status/objects', async () => ({
-      value: await statusOf(selected(store, { 'all-namespaces': 'true' })),
+      value: await statusOf(selected(kit, { 'all-namespaces': 'true' })),
     })),
-    route('GET', '/status/objects/{name}', async (call) => ({ value: await statusOf([named(store, call)]) })),
-    route('GET', '/conditions', ({ query }) => ({ value: selected(store, query).map(conditionsOf) })),
-    route('GET', '/conditions/{name}', (call) => ({ value: conditionsOf(named(store, call)) })),
+    route('GET', '/status/objects/{name}', async (call) => ({ value: await statusOf([named(kit, call)]) })),
+    route('GET', '/conditions', ({ query }) => ({ value: selected(kit, query).map(conditionsOf) })),
+    route('GET', '/conditions/{name}', (call) => ({ value: conditionsOf(named(kit, call)) })),
   ];
 }
 
-async function shown(objects: readonly RawObject[], { folder }: ObjectKit): Promise<unknown[]> {
+async function shown(objects: readonly RawObject[], { folder, compiling }: ObjectKit): Promise<unknown[]> {
   const times = await folder.times(objects);
-  return objects.map((object) => shownForm(object, object.createdAt || (times.get(keyOf(object)) ?? '')));
+  return objects.map((object) =>
+    shownForm(object, object.createdAt || (times.get(keyOf(object)) ?? ''), compiling.kinds),
+  );
 }
 
 async function list({ query }: Call, kit: ObjectKit): Promise<Answer> {
-  const objects = selected(kit.store, query);
+  const objects = selected(kit, query);
   if (!isTrue(query['all-namespaces'])) return { value: await shown(objects, kit) };
   const byNamespace = new Map<string, unknown[]>([['default', []]]);
   for (const [namespace, some] of Map.groupBy(objects, (object) => object.namespace || 'default')) {
@@ -66,7 +68,7 @@ async function list({ query }: Call, kit: ObjectKit): Promise<Answer> {
 }
 
 async function create(call: Call, kit: ObjectKit): Promise<Answer> {
-  const sent = sentIn(call);
+  const sent = sentIn(call, kit.compiling.kinds);
   const { name } = sent.object;
   const known = kit.store.get(keyOf(sent.object)) ?? namesake(sent.object, call, kit);
   if (known !== undefined) {
@@ -77,7 +79,7 @@ async function create(call: Call, kit: ObjectKit): Promise<Answer> {
 }
 
 async function update(call: Call, kit: ObjectKit): Promise<Answer> {
-  const sent = sentIn(call);
+  const sent = sentIn(call, kit.compiling.kinds);
   const { kind, name } = sent.object;
   if (name !== call.params['name']) {
     throw new ApiError(400, `the URL names ${call.params['name']}, and the object ${name}; use the same name in both`);
@@ -93,6 +95,6 @@ async function update(call: Call, kit: ObjectKit): Promise<Answer> {
 }
 
 /** Clients that do not send `?kind` find objects by name alone, so they must not create a second one with that name. */
-function namesake({ namespace, name }: ObjectKey, { query }: Call, { store }: ObjectKit): RawObject | undefined {
-  return query['kind'] === undefined ? selected(store, { namespace }).find((one) => one.name === name) : undefined;
+function namesake({ namespace, name }: ObjectKey, { query }: Call, kit: ObjectKit): RawObject | undefined {
+  return query['kind'] === undefined ? selected(kit, { namespace }).find((one) => one.name === name) : undefined;
 }

@@ -1,16 +1,16 @@
 // The objects behind the admin API: selecting them as Easegress's routes do, and validating what a client sends.
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
+import { nearest } from '#proxy/primitives/nearest.ts';
 import { errorsOf } from '#operator/admission/edit-judge.ts';
-import type { CompilerOptions } from '#operator/compile/compile.ts';
-import { resourceKinds } from '#operator/resources/index.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import { readDocument } from '#operator/resources/documents.ts';
 import { withoutEffect } from '#operator/resources/finding.ts';
+import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { documentTexts, readYaml, writeYaml } from '#operator/sources/yaml.ts';
 import type { Store } from '#operator/store/store.ts';
-import { nearest } from '#proxy/primitives/nearest.ts';
 import { placeOf, type ManifestFolder } from './folder.ts';
 import { isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
 import { ApiError, type Call } from './route.ts';
@@ -27,23 +27,23 @@ export interface Sent {
 }
 
 /** The objects that `?namespace`, `?all-namespaces` and `?kind` select. Without a kind, only those of our own kinds. */
-export function selected(store: Store, query: Call['query']): RawObject[] {
+export function selected({ store, compiling: { kinds } }: ObjectKit, query: Call['query']): RawObject[] {
   const everywhere = isTrue(query['all-namespaces']);
   const { namespace = '', kind: typed = '' } = query;
   if (everywhere && namespace !== '') {
     throw new ApiError(400, '`namespace` and `all-namespaces` exclude each other; keep one of them');
   }
-  const kind = typed === '' || typed === 'all' ? undefined : kindNamed(typed);
+  const kind = typed === '' || typed === 'all' ? undefined : kindNamed(typed, kinds);
   return store
     .list(kind)
-    .filter((object) => placeOf(object) !== '' && (typed !== '' || isOwnKind(object.kind)))
+    .filter((object) => placeOf(object) !== '' && (typed !== '' || isOwnKind(object.kind, kinds)))
     .filter((object) => everywhere || object.namespace === '' || object.namespace === (namespace || 'default'))
     .toSorted((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
 }
 
 /** Easegress has one object per name. Here two kinds can share a name, and `?kind` chooses between them. */
-export function named(store: Store, { params: { name = '' }, query }: Pick<Call, 'params' | 'query'>): RawObject {
-  const all = selected(store, query);
+export function named(kit: ObjectKit, { params: { name = '' }, query }: Pick<Call, 'params' | 'query'>): RawObject {
+  const all = selected(kit, query);
   const [object, other] = all.filter((one) => one.name === name);
   if (object === undefined) {
     const near = nearest(
@@ -71,9 +71,9 @@ export function documentIn(body: string): { readonly value: unknown; readonly te
   return { value: first.value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(first.value) : text };
 }
 
-export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>): Sent {
+export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kinds): Sent {
   const { value, text } = documentIn(body);
-  const { objects, findings } = readDocument(value, '');
+  const { objects, findings } = readDocument(value, '', kinds);
   const [object] = objects;
   const refusals = findings.filter(({ code }) => object === undefined || code !== 'NotYetActive');
   if (refusals.length > 0) throw new ApiError(400, refusals.map(({ message }) => message).join('\n'));
@@ -85,13 +85,13 @@ export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>): Sent {
   if (typeof stated === 'string' && stated !== '') {
     throw new ApiError(400, `the object has the namespace ${stated}, and the request ${namespace}; remove one of them`);
   }
-  return sentIn({ body: writeYaml(storedForm({ ...object, namespace })), query: {} });
+  return sentIn({ body: writeYaml(storedForm({ ...object, namespace }, kinds)), query: {} }, kinds);
 }
 
 /** Validates and stores an object. As in a cluster, an update may keep errors that the object had before. */
 export async function save(sent: Sent, { store, folder, compiling }: ObjectKit): Promise<void> {
   const known = store.get(keyOf(sent.object));
-  const { object, document } = known === undefined ? sent : asUpdateOf(known, sent);
+  const { object, document } = known === undefined ? sent : asUpdateOf(known, sent, compiling.kinds);
   const title = `${object.kind} ${object.name}`;
   const placeholder = placeholderIn(object.spec) ?? placeholderIn(object.annotations);
   if (placeholder !== null) {
@@ -113,11 +113,14 @@ export async function save(sent: Sent, { store, folder, compiling }: ObjectKit):
 }
 
 /** A manifest stays a manifest, because Easegress's form has weaker defaults, such as unverified certificates. */
-function asUpdateOf(known: RawObject, sent: Sent): Sent {
+function asUpdateOf(known: RawObject, sent: Sent, kinds: Kinds): Sent {
   const changesForm = sent.object.imported && !known.imported;
   if (!changesForm && placeholderIn([sent.object.spec, sent.object.annotations]) === null) return sent;
   const kept = changesForm ? { imported: false, annotations: known.annotations, createdAt: known.createdAt } : {};
-  return sentIn({ body: writeYaml(storedForm({ ...withStoredSecrets(sent.object, known), ...kept })), query: {} });
+  return sentIn(
+    { body: writeYaml(storedForm({ ...withStoredSecrets(sent.object, known, kinds), ...kept }, kinds)), query: {} },
+    kinds,
+  );
 }
 
 /** Easegress's short names, which are too short for CRDs that share a cluster with others. */
@@ -128,20 +131,20 @@ const egctlAliases: Readonly<Record<string, readonly string[]>> = {
   ServiceRegistry: ['sr'],
 };
 
-export function aliasesOf({ kind, plural, shortNames }: (typeof resourceKinds)[number]): string[] {
+export function aliasesOf({ kind, plural, shortNames }: ResourceKind): string[] {
   return [plural, ...(egctlAliases[kind] ?? []), ...shortNames];
 }
 
 /** The kind that a name, plural or short name stands for, in any letter case. */
-export function kindNamed(typed: string): string {
+export function kindNamed(typed: string, kinds: Kinds): string {
   const word = typed.toLowerCase();
-  const found = resourceKinds.find((one) => [one.kind.toLowerCase(), one.singular, ...aliasesOf(one)].includes(word));
+  const found = kinds.all.find((one) => [one.kind.toLowerCase(), one.singular, ...aliasesOf(one)].includes(word));
   if (found !== undefined) return found.kind;
-  const kinds = resourceKinds.map(({ kind }) => kind);
-  const near = nearest(typed, kinds);
+  const names = kinds.all.map(({ kind }) => kind);
+  const near = nearest(typed, names);
   throw new ApiError(
     404,
-    `there is no kind ${typed}; ${near === null ? `use one of ${kinds.join(', ')}` : `did you mean ${near}?`}`,
+    `there is no kind ${typed}; ${near === null ? `use one of ${names.join(', ')}` : `did you mean ${near}?`}`,
   );
 }
 

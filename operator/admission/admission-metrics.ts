@@ -2,22 +2,7 @@
 
 import type { Metrics, Sample } from '#proxy/process/metrics.ts';
 import type { CaBundle } from './ca-bundle.ts';
-import type { Verdict } from './review.ts';
 import type { Webhook } from './server.ts';
-
-/** Returns a function that counts a verdict on a Pod, and passes it on. */
-export function injectionCounter(metrics: Metrics): (verdict: Verdict) => Verdict {
-  const counts = { injected: 0, unchanged: 0, denied: 0 };
-  metrics.counter(
-    { name: 'easegress_operator_sidecar_injections_total', help: 'Reviews of new Pods, by result.' },
-    () => Object.entries(counts).map(([verdict, n]): Sample => [{ verdict }, n]),
-  );
-  return (verdict) => {
-    if (verdict.errors.length > 0) counts.denied++;
-    else counts[(verdict.patch ?? []).length > 0 ? 'injected' : 'unchanged']++;
-    return verdict;
-  };
-}
 
 export function registerAdmissionMetrics(metrics: Metrics, webhook: Webhook, bundles: readonly CaBundle[]): void {
   metrics.counter({ name: 'easegress_operator_admission_reviews_total', help: 'Admission reviews, by result.' }, () => {

@@ -3,6 +3,7 @@ import { mostRules } from '#operator/resources/http-server.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
 import { editJudge } from './edit-judge.ts';
+import { optionsOf } from '#test/support/extensions.ts';
 
 const object = (text: string): RawObject => objectsFromYaml(text)[0] as RawObject;
 const server = (fields = ''): RawObject =>
@@ -11,7 +12,7 @@ const filters = (kind: string, more = ''): RawObject =>
   object(`{kind: Pipeline, name: a, filters: [{name: m, kind: ${kind}, rules: []}]${more}}`);
 
 const codes = (known: RawObject, edited: RawObject, className = 'easegress'): string[] =>
-  editJudge({ portMode: 'files', className })(known, edited).map(({ code, path }) => `${code} ${path}`);
+  editJudge(optionsOf({ portMode: 'files', className }))(known, edited).map(({ code, path }) => `${code} ${path}`);
 
 describe('an edit in a folder', () => {
   it.each<[string, RawObject, RawObject]>([
@@ -50,12 +51,12 @@ describe('an edit in a folder', () => {
     expect(told).toContain(finding);
     expect(told.at(-1)).toBe('EarlierVersionServed ');
     // The next edit is compared with what is served, not with what was refused.
-    expect(codes({ ...known, refusedEdit: editJudge()(known, edited) }, edited)).toEqual(told);
+    expect(codes({ ...known, refusedEdit: editJudge(optionsOf())(known, edited) }, edited)).toEqual(told);
   });
 
   it('is not said to close what goes on serving', () => {
     const rules = Array.from({ length: mostRules + 1 }, () => ({ paths: [{ backend: 'a' }] }));
-    const [finding] = editJudge()(server(), { ...server(), spec: { port: 80, rules } });
+    const [finding] = editJudge(optionsOf())(server(), { ...server(), spec: { port: 80, rules } });
     expect(finding?.message).toBe(
       `\`rules\` has ${mostRules + 1} entries; expected at most ${mostRules}; split them into several HTTPServers`,
     );

@@ -5,9 +5,8 @@
 // An object that comes to another class, or from one, is judged as a new one.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { CompilerOptions } from '#operator/compile/compile.ts';
-import { classNameOf, defaultClassName, hasClass, isOfClass } from '#operator/resources/class-name.ts';
-import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import { classNameOf, hasClass, isOurs } from '#operator/resources/class-name.ts';
 import { withoutEffect } from '#operator/resources/finding.ts';
 import { isMisspelt } from '#operator/resources/inspect.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
@@ -16,11 +15,10 @@ import { parseObject } from '#operator/resources/parse-object.ts';
 import type { EditJudge } from '#operator/sources/file-table.ts';
 import { sortFindings } from './own-findings.ts';
 
-export function editJudge(compiling: CompilerOptions = { portMode: 'files' }): EditJudge {
-  const { className = defaultClassName } = compiling;
+export function editJudge(compiling: CompilerOptions): EditJudge {
   return (known, edited) => {
-    const whose = classOf(edited);
-    if (whose !== classOf(known) || !isOfClass(edited, className)) return [];
+    const whose = classOf(edited, compiling);
+    if (whose !== classOf(known, compiling) || !isOurs(edited, compiling)) return [];
     const errors = errorsOf(edited, compiling);
     if (errors.length === 0 || newFindings(errors, errorsOf(known, compiling)).length === 0) return [];
     const { kind, namespace, name } = edited;
@@ -31,9 +29,9 @@ export function editJudge(compiling: CompilerOptions = { portMode: 'files' }): E
   };
 }
 
-function classOf({ kind, spec, annotations }: RawObject): string {
-  if (hasClass(kind)) return classNameOf(spec);
-  return kind === 'Ingress' ? JSON.stringify([spec['ingressClassName'], annotations[legacyClassAnnotation]]) : '';
+function classOf(object: RawObject, { kinds }: CompilerOptions): string {
+  const kind = kinds.get(object.kind);
+  return hasClass(kind) ? classNameOf(object.spec) : (kind?.shared?.classOf(object) ?? '');
 }
 
 /** Errors and misspelt fields, without references that lead nowhere. */
@@ -41,9 +39,7 @@ export function errorsOf(
   { refusedEdit: _ofAnother, ...object }: RawObject,
   compiling: CompilerOptions,
 ): readonly Diagnostic[] {
-  const errors = parseObject(object, { defaultCertificate: false, nginx: compiling.ingress?.nginx }).diagnostics.filter(
-    isSlip,
-  );
+  const errors = parseObject(object, compiling).diagnostics.filter(isSlip);
   if (errors.some(isError) || !judgedTogether.has(object.kind)) return errors;
   return sortFindings(object, compiling).own.filter(isSlip);
 }

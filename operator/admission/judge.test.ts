@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { mostRules } from '#operator/resources/http-server.ts';
-import type { RawObject } from '#operator/resources/object.ts';
-import { keyOf } from '#operator/resources/object.ts';
-import { type CompilerOptions, createCompiler } from '#operator/compile/compile.ts';
+import { type RawObject, keyOf } from '#operator/resources/object.ts';
 import { functionsOfFiles } from '#operator/compile/functions/options.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { objectsFromYaml, rawObject } from '#test/support/objects.ts';
 import { judge, type JudgeKit } from './judge.ts';
 import type { AdmissionRequest, Verdict } from './review.ts';
+import { createCompiler, type TestOptions, optionsOf } from '#test/support/extensions.ts';
 
 const known = objectsFromYaml(`
 kind: Pipeline
@@ -25,17 +24,13 @@ metadata: { name: theirs }
 spec: { controller: example.com/other }
 `);
 
-function kitOf(objects: readonly RawObject[], compiler: CompilerOptions = { portMode: 'files' }): JudgeKit {
+function kitOf(objects: readonly RawObject[], compiler: TestOptions = { portMode: 'files' }): JudgeKit {
   const compiled = createCompiler(compiler);
   compiled.update(objects.map((object) => ({ type: 'upsert', object })));
   const table = new Map(objects.map((object) => [keyOf(object), object]));
   return {
     find: (key) => table.get(key),
-    className: 'easegress',
-    ingressClass: 'easegress',
-    ingressController: 'megaease.com/ingress-controller',
-    classByName: false,
-    compiler,
+    compiler: optionsOf({ ingress: { ...ingressOfFiles, classByName: false }, ...compiler }),
     compiled,
     tellsNames: true,
   };
@@ -236,7 +231,10 @@ describe('an Ingress', () => {
       'nginx.ingress.kubernetes.io/app-root': '/a',
     };
     const object = objectOf('Ingress', { ...spec, ingressClassName: 'theirs' }, { annotations: keys });
-    const verdict = ask({ object }, { ...kitOf(known), tellsNames: false, compiler: { portMode: 'files', ingress } });
+    const verdict = ask(
+      { object },
+      { ...kitOf(known), tellsNames: false, compiler: optionsOf({ portMode: 'files', ingress }) },
+    );
     expect(verdict).toEqual({
       errors: [],
       warnings: [expect.stringMatching(/^easegress: enable-owasp-core-rules: .*ForeignProtection/)],

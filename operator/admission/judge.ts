@@ -5,40 +5,32 @@
 // - An update is denied by errors that the object did not have before: one that became wrong by an upgrade of ours can
 //   still be edited, scaled, labelled and mended step by step.
 // - What depends on other objects never denies, because they may be created or corrected later. It is a warning.
-// - Ingresses, which many controllers share, are never denied: what is wrong with one of ours is a warning.
+// - Kinds that many controllers share, such as Ingress, are never denied: what is wrong with one of ours is a warning.
 
-import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
-import { objects as objectInput } from '#operator/compile/inputs.ts';
-import { isNginxClass, noNginxClass } from '#operator/nginx/options.ts';
-import { isOfClass } from '#operator/resources/class-name.ts';
-import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
-import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
-import { isIgnoredField } from '#operator/resources/inspect.ts';
-import { newFindings } from '#operator/resources/new-findings.ts';
-import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
-import { visible } from '#proxy/primitives/control-characters.ts';
 import type { Diagnostic, DiagnosticCode } from '#proxy/contract/diagnostics.ts';
-import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
+import { visible } from '#proxy/primitives/control-characters.ts';
+import { isMapping, type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import { objects as objectInput } from '#operator/compile/inputs.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import { isOurs } from '#operator/resources/class-name.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import { isIgnoredField } from '#operator/resources/inspect.ts';
+import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
+import { newFindings } from '#operator/resources/new-findings.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 import { missingReferences } from './missing-references.ts';
 import { type SortedFindings, sortFindings } from './own-findings.ts';
 import { admitted, type AdmissionRequest, type Cause, type Verdict } from './review.ts';
 import { sizeFault } from './size.ts';
-import { aboutNginxClass, warningOf } from './warning-text.ts';
+import { warningOf } from './warning-text.ts';
+import { texts } from '#operator/resources/documents.ts';
 
 export interface JudgeKit {
   /** Looks up an object by its key. */
   readonly find: (key: string) => RawObject | undefined;
-  /** The class of the HTTPServers that this operator handles. */
-  readonly className: string;
-  /** The class of the Ingresses that this operator handles, and that class's controller. */
-  readonly ingressClass: string;
-  readonly ingressController: string;
-  /** That class needs no IngressClass object. */
-  readonly classByName: boolean;
   readonly compiler: CompilerOptions;
   /** The compiler that has the stored objects. */
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
@@ -49,26 +41,28 @@ export interface JudgeKit {
 export function judge(request: AdmissionRequest, kit: JudgeKit): Verdict {
   const { operation, subResource, object, oldObject } = request;
   if (subResource !== '' || (operation !== 'CREATE' && operation !== 'UPDATE')) return admitted;
-  const kind = kindOf(request);
+  const kind = kindOf(request, kit.compiler.kinds);
   if (kind === null || object === null || object === undefined) return admitted;
   // Other gateways may have many objects, so read no further.
-  if (!isOurs(kind, object, kit)) return admitted;
+  if (!isReviewed(kind, object, kit)) return admitted;
   const before = operation === 'UPDATE' ? (oldObject ?? null) : null;
   const fault = sizeFault(judged(object));
   const known = before === null ? null : sizeFault(judged(before));
-  if (fault !== null) return tooMuch(request, fault, kind.kind === 'Ingress' || known !== null);
+  if (fault !== null) return tooMuch(request, fault, kind.shared !== undefined || known !== null);
   // An object that could not be validated before may be fixed step by step, since its earlier errors are unknown.
   if (before !== null && known !== null) return admitted;
   if (before !== null && sameMeaning(kind, object, before)) return admitted;
-  const read = readObject(request, object);
+  const read = readObject(request, object, kit.compiler.kinds);
   const found = findingsOf(read, kit);
-  if (kind.kind === 'Ingress') {
-    const warnings = warningsOf(read.object, found, kit);
-    const isNginx = read.object !== null && hasNginxClass(read.object, kit.compiler.ingress?.nginx);
-    return { errors: [], warnings: isNginx ? warnings.map(aboutNginxClass) : warnings };
+  const { shared } = kind;
+  if (shared !== undefined) {
+    const adapted = (text: string): string =>
+      read.object === null ? text : shared.warning(text, read.object, kit.compiler);
+    return { errors: [], warnings: warningsOf(read.object, found, kit).map(adapted) };
   }
   const denying = found.own.filter(denies);
-  const earlier = before === null || denying.length === 0 ? [] : findingsOf(readObject(request, before), kit).own;
+  const earlier =
+    before === null || denying.length === 0 ? [] : findingsOf(readObject(request, before, kit.compiler.kinds), kit).own;
   // Errors that an update may keep are still reported, as warnings.
   const errors = newFindings(denying, earlier.filter(denies));
   return { errors: errors.map(causeOf), warnings: warningsOf(read.object, { ...found, errors }, kit) };
@@ -88,20 +82,20 @@ function tooMuch({ kind, namespace, name }: AdmissionRequest, fault: string, may
 }
 
 /** Null if the webhook does not cover this kind or does not know its version. */
-function kindOf({ kind: { group, version, kind: name } }: AdmissionRequest): ResourceKind | null {
-  const kind = resourceKindsByName.get(name);
+function kindOf({ kind: { group, version, kind: name } }: AdmissionRequest, kinds: Kinds): ResourceKind | null {
+  const kind = kinds.get(name);
   if (kind?.group !== group || kind.version !== version) return null;
-  return kind.group === ownGroup || kind.kind === 'Ingress' ? kind : null;
+  return kind.group === ownGroup || kind.shared !== undefined ? kind : null;
 }
 
-/** Labels, owners and status cannot make an object invalid. An Ingress's annotations do affect what is served. */
-function sameMeaning({ kind }: ResourceKind, after: Mapping, before: Mapping): boolean {
+/** Labels, owners and status cannot make an object invalid. The annotations of a shared kind affect what is served. */
+function sameMeaning(kind: ResourceKind, after: Mapping, before: Mapping): boolean {
   return sameValue(meaning(kind, after), meaning(kind, before));
 }
 
-function meaning(kind: string, object: Mapping): Mapping {
+function meaning(kind: ResourceKind, object: Mapping): Mapping {
   const { metadata, status: _status, ...rest } = object;
-  return kind === 'Ingress' && isMapping(metadata) ? { ...rest, annotations: metadata['annotations'] } : rest;
+  return kind.shared !== undefined && isMapping(metadata) ? { ...rest, annotations: metadata['annotations'] } : rest;
 }
 
 interface Reading {
@@ -110,13 +104,13 @@ interface Reading {
   readonly strays: readonly Diagnostic[];
 }
 
-function readObject({ name, namespace }: AdmissionRequest, object: Mapping): Reading {
+function readObject({ name, namespace }: AdmissionRequest, object: Mapping, kinds: Kinds): Reading {
   const meta = isMapping(object['metadata']) ? object['metadata'] : {};
   // With generateName, the object may not have a name yet.
   const stated = [meta['name'], name, meta['generateName']].filter((text) => typeof text === 'string');
   const known = stated.find((text) => text !== '') ?? 'unnamed';
   const named = { ...object, metadata: { ...meta, name: known, namespace } };
-  const { objects, findings } = readDocument(named, '');
+  const { objects, findings } = readDocument(named, '', kinds);
   const [raw = null] = objects;
   const strays = findings.map((found): Diagnostic => {
     const { code, kind, message } = found;
@@ -136,31 +130,14 @@ interface Findings extends SortedFindings {
 /** Compiled only once it is known to be ours. */
 function findingsOf({ object, strays }: Reading, { find, compiler }: JudgeKit): Findings {
   if (object === null) return { own: strays, dependent: new Map(), strays };
-  const named = object.spec['ingressClassName'];
-  const ingressClass =
-    object.kind === 'Ingress' && typeof named === 'string'
-      ? find(keyOf({ kind: 'IngressClass', namespace: '', name: named }))
-      : undefined;
-  const { own, dependent } = sortFindings(object, compiler, ingressClass === undefined ? [] : [ingressClass]);
+  const context = compiler.kinds.get(object.kind)?.shared?.context(object, find) ?? [];
+  const { own, dependent } = sortFindings(object, compiler, context);
   return { own: [...strays, ...own], dependent, strays };
 }
 
-function isOurs({ kind }: ResourceKind, object: Mapping, kit: JudgeKit): boolean {
-  const spec = isMapping(object['spec']) ? object['spec'] : {};
-  if (kind !== 'Ingress') return isOfClass({ kind, spec }, kit.className);
-  const named = spec['ingressClassName'];
-  const stated = [named, legacyClassOf(object)].find((name) => typeof name === 'string') ?? null;
-  if (isNginxClass(kit.compiler.ingress?.nginx ?? noNginxClass, stated)) return true;
-  // The API server has put the default class into the field of one that names none.
-  if (typeof named !== 'string') return legacyClassOf(object) === kit.ingressClass;
-  const known = kit.find(keyOf({ kind: 'IngressClass', namespace: '', name: named }));
-  if (known === undefined) return kit.classByName && named === kit.ingressClass;
-  return known.spec['controller'] === kit.ingressController;
-}
-
-function legacyClassOf({ metadata }: Mapping): unknown {
-  const annotations = isMapping(metadata) ? metadata['annotations'] : null;
-  return isMapping(annotations) ? annotations[legacyClassAnnotation] : undefined;
+function isReviewed({ kind, shared }: ResourceKind, object: Mapping, { find, compiler }: JudgeKit): boolean {
+  const stated = { spec: mappingOf(object['spec']), annotations: texts(mappingOf(object['metadata'])['annotations']) };
+  return shared?.isOurs(stated, find, compiler) ?? isOurs({ kind, ...stated }, compiler);
 }
 
 /** Findings about the gateway's settings, which an administrator can change in the chart later. */
@@ -182,7 +159,11 @@ function denies({ severity, code }: Diagnostic): boolean {
 /** About 150 Pipelines. An object that needs more only gets its own findings, its lost hosts and its missing references. */
 const maxPreviewSteps = 500;
 
-function warningsOf(object: RawObject | null, found: Findings, { find, compiled, tellsNames }: JudgeKit): string[] {
+function warningsOf(
+  object: RawObject | null,
+  found: Findings,
+  { find, compiler, compiled, tellsNames }: JudgeKit,
+): string[] {
   const { own, dependent, strays, errors = [] } = found;
   const texts = (all: readonly Diagnostic[]): string[] =>
     newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
@@ -192,7 +173,7 @@ function warningsOf(object: RawObject | null, found: Findings, { find, compiled,
   const stored = compiled.preview(object, maxPreviewSteps)?.filter(isKnown) ?? null;
   const absent = [...dependent].flatMap(([one, input]) => (input === objectInput.name ? [one] : []));
   const all = stored === null ? [...own, ...compiled.lostHosts(object)] : [...strays, ...newFindings(stored, absent)];
-  return [...new Set(texts(all)), ...missingReferences(object, find).map(visible)];
+  return [...new Set(texts(all)), ...missingReferences(object, find, compiler.kinds).map(visible)];
 }
 
 function causeOf({ code, object, path, message }: Diagnostic): Cause {

@@ -5,14 +5,15 @@
 // second compile puts unique words into those fields, and shows which of them reach a lookup. Some objects have
 // fixed names, which no field supplies: a finding also depends on others if it quotes an object that was not found.
 
-import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { isMapping } from '#proxy/primitives/mapping.ts';
+import { compile } from '#operator/compile/compile.ts';
 import { objects } from '#operator/compile/inputs.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import { type FieldPath, formatPath } from '#operator/resources/finding.ts';
 import { newFindings } from '#operator/resources/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { isMapping } from '#proxy/primitives/mapping.ts';
 
 export interface SortedFindings {
   /** They stay, whatever other objects exist. */
@@ -34,8 +35,7 @@ export function sortFindings(
   const alone = compileAlone(object, options, context);
   const { found, missed } = alone;
   // Parsing sees no other object.
-  const reading = { defaultCertificate: options.portMode === 'fleet', nginx: options.ingress?.nginx };
-  const later = found.length === 0 ? [] : newFindings(found, parseObject(object, reading).diagnostics);
+  const later = found.length === 0 ? [] : newFindings(found, parseObject(object, options).diagnostics);
   const byPath = Map.groupBy(later, ({ path }) => path);
   const probes = new Map<string, readonly Diagnostic[]>();
   const marked = (text: string, path: FieldPath): string =>

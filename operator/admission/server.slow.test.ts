@@ -2,10 +2,11 @@
 
 import { once } from 'node:events';
 import { Agent, request, type RequestOptions } from 'node:https';
-import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
 import { logTo } from '#proxy/process/log.ts';
+import { optionsOf } from '#test/support/extensions.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
+import { fc } from '#test/support/property.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { judge } from './judge.ts';
 import { startWebhook, webhookBounds, webhookPath, type Webhook, type WebhookOptions } from './server.ts';
@@ -19,11 +20,7 @@ function start(options: Partial<WebhookOptions> = {}): Promise<Webhook> {
     judge: (asked, proven) =>
       judge(asked, {
         find: () => undefined,
-        className: 'easegress',
-        ingressClass: 'easegress',
-        ingressController: 'x',
-        classByName: true,
-        compiler: { portMode: 'files' },
+        compiler: optionsOf(),
         compiled: { lostHosts: () => [], preview: () => null },
         tellsNames: proven,
       }),

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { compile } from '#operator/compile/compile.ts';
 import { readFleetPorts } from '#operator/resources/fleet-port.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
 import { fitted, warningOf } from './warning-text.ts';
+import { compile } from '#test/support/extensions.ts';
 
 const root = join(import.meta.dirname, '../..');
 const samples = [

@@ -14,11 +14,6 @@ export function warningOf({ code, path, message }: Diagnostic): string {
   return visible(`${told ? '' : `${path}: `}${message} [${code}]`);
 }
 
-/** Names the gateway, because the reader may only know of ingress-nginx, where the paths still work. */
-export function aboutNginxClass(warning: string): string {
-  return `easegress: ${warning.replace(/^metadata\.annotations\["nginx\.ingress\.kubernetes\.io\/([^"]+)"\]/, '$1')}`;
-}
-
 /** What is too long is cut before its remedy, and never in the middle of a character. */
 export function fitted(text: string): string {
   if (text.length <= longestWarning) return text;

@@ -2,15 +2,17 @@
 // format. The Ingress flags are the operator's own, so that the results match.
 
 import { z } from 'zod';
-import type { CompilerOptions } from '#operator/compile/compile.ts';
+import { flagOf, oneOf, readSettings, SettingsError, unknownFlag, offFlag } from '#proxy/process/flags.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+import type { Settings } from '#operator/extension.ts';
 import { compilerOptionsOf } from '#operator/settings/compiler.ts';
-import { fleetFields, ingressPortFault } from '#operator/settings/fleet.ts';
-import { functionFields } from '#operator/settings/functions.ts';
-import { gatewayServiceFields } from '#operator/settings/gateway-services.ts';
-import { ingressFields } from '#operator/settings/ingress.ts';
+import { fleetFields, certificateFields } from '#operator/settings/fleet.ts';
+import { ingressPortFault } from '#operator/settings/ingress.ts';
 import { referenceFields } from '#operator/settings/references.ts';
+import { withDefaults } from '#operator/settings/settings.ts';
 import { tenancyFields } from '#operator/settings/tenancy.ts';
-import { flagOf, oneOf, readSettings, SettingsError, unknownFlag } from '#proxy/process/flags.ts';
+import { flagFieldsOf } from '#operator/startup/combine.ts';
+import { extensions } from '#operator/startup/extensions.ts';
 import type { OperatorPlace } from './operator-flags.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -22,12 +24,9 @@ export function settingField(usual: string, description: string) {
 }
 
 export const commandFields = {
-  kubernetes: oneOf('true', 'false')
-    .transform((text) => text === 'true')
-    .prefault('false')
-    .describe(
-      'read objects from the cluster, also together with -f: the one of the kubeconfig, or in which the command runs',
-    ),
+  kubernetes: offFlag.describe(
+    'read objects from the cluster, also together with -f: the one of the kubeconfig, or in which the command runs',
+  ),
   kubeconfig: z.string().default('').describe('path of the kubeconfig; default: $KUBECONFIG or ~/.kube/config'),
   context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
   namespace: listField.prefault('').describe('namespaces to read, comma-separated; default: all'),
@@ -38,10 +37,9 @@ export const commandFields = {
     .describe('release to take the flags of the operator from, as name or namespace/name, if the cluster has several'),
   ...referenceFields,
   ...tenancyFields,
-  ...functionFields,
-  ...ingressFields,
+  ...certificateFields,
   ...fleetFields,
-  ...gatewayServiceFields,
+  ...flagFieldsOf(extensions, 'run', 'commands'),
 };
 
 type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;
@@ -53,7 +51,7 @@ export interface CommandArguments<S = CommandSettings> {
   readonly words: readonly string[];
   /** Flags that may be given several times, by name. */
   readonly several: ReadonlyMap<string, readonly string[]>;
-  readonly settings: S;
+  readonly settings: S & Settings;
   /** Objects of a cluster take part. */
   readonly cluster: boolean;
   /** Because a flag says so. */
@@ -62,7 +60,7 @@ export interface CommandArguments<S = CommandSettings> {
   readonly adopt: (
     flags: readonly string[],
     operator?: OperatorPlace,
-  ) => { readonly settings: S; readonly compiler: CompilerOptions };
+  ) => { readonly settings: S & Settings; readonly compiler: CompilerOptions };
 }
 
 const usualOperator: OperatorPlace = { release: 'easegress', podNamespace: '' };
@@ -87,16 +85,16 @@ export function readArguments<F extends typeof commandFields>(
   const files = several.get('--files') ?? [];
   const named = rest.some((argument) => /^--(?:kubernetes|kubeconfig|context)(?:=|$)/.test(argument));
   const cluster = files.length === 0 || named;
-  const settings = readSettings(schema, rest, env);
+  // Type-safe because `fields` has the flags of the extensions.
+  const read = (all: readonly string[]) =>
+    readSettings(schema, all, env) as z.infer<typeof schema> & CommandSettings & Settings;
+  const settings = read(rest);
   if (words.length > mostWords) {
     throw new SettingsError(`unexpected argument ${words[mostWords] ?? ''}; use -f for files and folders`);
   }
-  const adopt = (
-    flags: readonly string[],
-    operator = usualOperator,
-  ): { settings: z.infer<typeof schema>; compiler: CompilerOptions } => {
-    const adopted = readSettings(schema, [...flags, ...rest], env);
-    const shared = { ...(adopted as CommandSettings), kubernetes: cluster, ...operator };
+  const adopt = (flags: readonly string[], operator = usualOperator) => {
+    const adopted = read([...flags, ...rest]);
+    const shared = withDefaults({ ...(adopted as CommandSettings), kubernetes: cluster, ...operator });
     const fault = ingressPortFault(shared);
     if (fault !== null) throw new SettingsError(fault.message);
     return { settings: adopted, compiler: compilerOptionsOf(shared) };

@@ -1,35 +1,37 @@
-// Explains which objects of the Gateway API are left to another controller, and why. Called by not-ours.ts.
+// Explains which objects of the Gateway API are left to another controller, and why.
 
-import { isService } from '#operator/compile/mesh/claims.ts';
+import { adoptedController } from '#operator/compile/gateway/options.ts';
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
-import { gatewayGroup, parentRefSchema } from '#operator/resources/gateway/shared.ts';
 import { readableEntries } from '#operator/resources/gateway/read-strictly.ts';
+import { gatewayGroup, parentRefSchema, isService } from '#operator/resources/gateway/shared.ts';
+import type { ReadOptions } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { readServiceMesh } from '#operator/resources/read-service-mesh.ts';
+import { quotedClass, type WhyNotOurs } from './not-ours.ts';
 
-export interface Ours {
-  readonly controller: string;
-  readonly adoptedController: string | null;
-  readonly className: string;
-  /** If it names any, GatewayClasses are not read. */
-  readonly namespaces: readonly string[];
+declare module '#operator/resources/kind.ts' {
+  interface KindExplanation {
+    /** `namespace/name` of the Services that the object makes valid parents of routes. */
+    readonly parentServices?: (object: RawObject) => readonly string[];
+  }
 }
 
-/** The result is null for other kinds, for our objects, and for routes whose Gateway is missing: those have a finding. */
-export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): (object: RawObject) => string | null {
+/** The result is null for our objects, and for routes whose Gateway is missing: those have a finding. */
+export function whyNotOurGatewayApi(objects: readonly RawObject[], options: ReadOptions): WhyNotOurs {
+  const { kinds, namespaces = [], ingress: ours = ingressOfFiles } = options;
+  const adopted = adoptedController(options.gateways);
   const parents = new Map(
     objects
       .filter(({ kind }) => ['GatewayClass', 'Gateway', 'ListenerSet'].includes(kind))
       .map((one) => [keyOf(one), one]),
   );
   const ofClass = ({ name, spec: { controllerName } }: RawObject): string | null => {
-    if (controllerName === ours.controller || controllerName === (ours.adoptedController ?? ours.controller))
-      return null;
+    if (controllerName === ours.controller || controllerName === (adopted ?? ours.controller)) return null;
     const hint =
       controllerName === easegressGatewayController
         ? ', whose classes are only served with `gatewayAPI.easegressClasses` in the chart'
         : '';
-    return `GatewayClass ${name} belongs to the controller ${quoted(controllerName)}${hint}`;
+    return `GatewayClass ${name} belongs to the controller ${quotedClass(controllerName)}${hint}`;
   };
 
   const ofGateway = ({ spec }: RawObject): string | null => {
@@ -38,10 +40,10 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     const stated = parents.get(`GatewayClass//${name}`);
     if (stated !== undefined) return ofClass(stated);
     // The chart's further classes have such names.
-    if (ours.namespaces.length > 0)
-      return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quoted(name)}`;
+    if (namespaces.length > 0)
+      return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quotedClass(name)}`;
     // If our own class is missing, the Gateway has a finding with the remedy.
-    return name === ours.className ? null : `there is no GatewayClass ${quoted(name)}`;
+    return name === ours.className ? null : `there is no GatewayClass ${quotedClass(name)}`;
   };
 
   const ofListenerSet = ({ namespace: own, spec }: RawObject): string | null => {
@@ -54,7 +56,7 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
 
   let meshServices: ReadonlySet<string> | undefined;
   const ofService = (service: string): string | null => {
-    meshServices ??= new Set(objects.flatMap(meshServicesOf));
+    meshServices ??= new Set(objects.flatMap((one) => kinds.get(one.kind)?.explain?.parentServices?.(one) ?? []));
     return meshServices.has(service) ? null : `its parent is Service ${service}, which no ServiceMesh has`;
   };
 
@@ -79,13 +81,4 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], ours: Ours): 
     const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
     return reason === null ? null : `${reason}; set \`gatewayClassName: ${ours.className}\` to have it served here`;
   };
-}
-
-function meshServicesOf({ kind, namespace, spec }: RawObject): string[] {
-  const services = kind === 'ServiceMesh' ? readServiceMesh(spec).value?.services : undefined;
-  return services?.map(({ name }) => `${namespace}/${name}`) ?? [];
-}
-
-function quoted(value: unknown): string {
-  return JSON.stringify(value ?? '').slice(0, 80);
 }

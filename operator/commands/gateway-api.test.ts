@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { explain } from '#proxy/data-plane/explain.ts';
-import { compile, type CompilerOptions } from '#operator/compile/compile.ts';
 import {
   gatewayServiceName,
   managedByLabel,
@@ -10,12 +9,12 @@ import {
 import type { RawObject } from '#operator/resources/object.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { runCommand } from '#test/support/run-command.ts';
-import { askListeners } from './explain/request.ts';
+import { askListeners, publicPortsOf } from './explain/request.ts';
 import { explainCommand } from './explain/explain.ts';
-import { publicPortsOf } from './explain/public-ports.ts';
 import { gatewayApiRow } from './gateway-api-rows.ts';
 import { statusCommand } from './status.ts';
 import { validate } from './validate.ts';
+import { compile, type TestOptions, optionsOf } from '#test/support/extensions.ts';
 
 const object = (kind: string, name: string, spec: object) => ({
   apiVersion: 'gateway.networking.k8s.io/v1',
@@ -106,9 +105,14 @@ describe('commands and the Gateway API', () => {
       raw('Service', gatewayServiceName('default', 'own'), { ports: [{ port: 8080, targetPort: 20_000 }] }, managed),
     ];
     const fleet = { ports: [], defaultCertificate: null, selfMade: false };
-    const options: CompilerOptions = { portMode: 'fleet', fleet, gateways: { servicesIn: 'system' } };
+    const options: TestOptions = { portMode: 'fleet', fleet, gateways: { servicesIn: 'system' } };
     const units = new Map(compile(objects, options).upserts.map(({ unit }) => [unit.name, unit]));
-    const request = { method: 'GET', headers: [], ip: '127.0.0.1', publicPorts: publicPortsOf(objects, options) };
+    const request = {
+      method: 'GET',
+      headers: [],
+      ip: '127.0.0.1',
+      publicPorts: publicPortsOf(objects, optionsOf(options)),
+    };
     for (const port of [null, 8080]) {
       const place = { host: 'shop.test', port, scheme: null, target: '/' };
       expect(askListeners(units, { ...request, place }, explain)).toMatchObject([

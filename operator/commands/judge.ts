@@ -1,14 +1,16 @@
 // What compile and the clock say about objects: units, conditions, findings with their places. No proxy takes part, so
 // nothing is said about what runs.
 
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { addAll } from '#proxy/primitives/add-all.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
 import { type CompiledUnit, unsendable } from '#operator/compile/result.ts';
 import { causesFirst } from '#operator/resources/finding.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { locationOf } from '#operator/sources/field-lines.ts';
+import { statusesOf } from '#operator/startup/combine.ts';
+import { kinds, extensions } from '#operator/startup/extensions.ts';
 import { createStatusTable, type ObjectStatus } from '#operator/status/status.ts';
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { addAll } from '#proxy/primitives/add-all.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { asChanges, type Input } from './read-input.ts';
 
@@ -24,7 +26,7 @@ export function judge(input: Input, now: () => number): Judgement {
   const compiler = createCompiler(input.compiler);
   const changes = asChanges(input.objects);
   const delta = compiler.update(changes);
-  const table = createStatusTable(now);
+  const table = createStatusTable({ kinds, statuses: statusesOf(extensions), now });
   table.update({ objects: changes, delta });
   const findings: PlacedFinding[] = [...input.places];
   const unsent = Map.groupBy(unsendableOf(compiler.units().values()), ({ object }) => keyOf(object));

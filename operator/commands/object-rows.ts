@@ -1,17 +1,18 @@
 // Collects each object's status from one of three sources: the status stored in a cluster, an operator's debug page, or
 // a compile of files without any proxy.
 
+import { z } from 'zod';
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { adoptedController } from '#operator/compile/gateway/options.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { z } from 'zod';
-import { type ConditionRow, conditionRow, type OperatorPages } from './read-debug.ts';
 import { gatewayApiRow } from './gateway-api-rows.ts';
 import type { Judgement } from './judge.ts';
-import type { PlacedFinding } from './placed-finding.ts';
 import { whyNotOurs } from './not-ours.ts';
+import type { PlacedFinding } from './placed-finding.ts';
+import { type ConditionRow, conditionRow, type OperatorPages } from './read-debug.ts';
 import type { Input } from './read-input.ts';
 
 export interface ObjectRow extends ObjectKey {
@@ -68,8 +69,8 @@ export function rowsOfOperator({ statuses }: OperatorPages): ObjectRow[] {
 /** Conditions as they stand in the objects; what an Ingress has instead is judged here. */
 export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[] {
   const why = reasons(input);
-  const { controller, adoptedController } = input.compiler.ingress ?? ingressOfFiles;
-  const controllers = [controller, adoptedController];
+  const { ingress = ingressOfFiles, gateways } = input.compiler;
+  const controllers = [ingress.controller, adoptedController(gateways)];
   return input.objects.flatMap((object): ObjectRow[] => {
     const key = keyOf(object);
     const observed = input.observed.get(key);
@@ -92,7 +93,7 @@ export function rowsOfCluster(input: Input, { statuses }: Judgement): ObjectRow[
       const outdated = observedGeneration !== generation;
       return [{ kind, namespace, name, conditions, addresses: [], findings, outdated, notOurs }];
     }
-    if (resourceKindsByName.get(kind)?.status === 'gateway' && notOurs === null) {
+    if (gatewayApiKinds.has(kind) && notOurs === null) {
       const stored = gatewayApiRow(judged, observed.status, { controllers, generation });
       return [{ kind, namespace, name, ...stored, findings, notOurs }];
     }

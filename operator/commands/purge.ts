@@ -2,6 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import { durationField, durationMs } from '#proxy/primitives/duration.ts';
+import { readSettings, SettingsError } from '#proxy/process/flags.ts';
 import { createApiClient } from '#operator/kubernetes/client.ts';
 import { openCluster } from '#operator/kubernetes/open-cluster.ts';
 import {
@@ -15,11 +17,9 @@ import {
   selectorSchema,
   summaryOf,
 } from '#operator/purge/messages.ts';
-import { resourceKinds } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
-import { durationField, durationMs } from '#proxy/primitives/duration.ts';
-import { readSettings, SettingsError } from '#proxy/process/flags.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { commandFields, flagsOf, sorted } from './arguments.ts';
 import { purgeInCluster } from './purge-cluster.ts';
 import { debugUrl } from './read-debug.ts';
@@ -67,7 +67,7 @@ export async function purgeCommand(argv: readonly string[], terminal: Terminal):
 /** `shop` is a Pipeline; `httpserver/web` names its kind, as with kubectl. */
 function targetOf(words: readonly string[]): { readonly kind: ResourceKind; readonly name: string } {
   const [, typed = 'pipeline', name] = /^(?:(\w+)[/ ])?([^/ ]+)$/.exec(words.join(' ')) ?? [];
-  const kind = resourceKinds.find(
+  const kind = kinds.all.find(
     (each) =>
       purgeableKinds.includes(each.kind) && [each.kind.toLowerCase(), each.plural].includes(typed.toLowerCase()),
   );

@@ -2,6 +2,7 @@
 // ConfigMaps. Nothing is watched or written. A forbidden kind fails the command, since a result from half a cluster
 // would be wrong. A forbidden Secret or ConfigMap is only reported.
 
+import { SettingsError } from '#proxy/process/flags.ts';
 import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
 import { objectPath } from '#operator/kubernetes/collection.ts';
 import { listObjects } from '#operator/kubernetes/list-objects.ts';
@@ -9,16 +10,12 @@ import { openCluster } from '#operator/kubernetes/open-cluster.ts';
 import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/read-object.ts';
 import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { readApiObject } from '#operator/kubernetes/watch-lines.ts';
-import type { NginxOptions } from '#operator/nginx/options.ts';
-import { configMapReferences } from '#operator/resources/config-map-references.ts';
-import { functionLabel } from '#operator/resources/function/revision.ts';
-import { gatewayReferences } from '#operator/resources/gateway/references.ts';
-import { resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
+import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
+import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { secretReferences } from '#operator/resources/secret-references.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { referencesOf } from '#operator/resources/references.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface ClusterReading {
@@ -38,42 +35,21 @@ export async function openClient(
   return createApiClient(await openCluster(kubeconfig, env, now, context));
 }
 
-interface Reach {
-  /** Empty: all. */
-  readonly namespace: readonly string[];
-  readonly configMaps: boolean;
-  readonly gatewayApi?: boolean;
-  readonly mesh?: boolean;
-  readonly functionNamespaces?: readonly string[];
-  readonly nginx?: NginxOptions | undefined;
-  /** Absent or null: Knative Ingresses are not read. */
-  readonly knativeClass?: string | null | undefined;
-}
-
 /** `named`: the namespaces that the user typed, which must exist. */
 export async function readCluster(
   client: ApiClient,
-  {
-    namespace: namespaces,
-    configMaps,
-    gatewayApi = false,
-    mesh = false,
-    nginx,
-    functionNamespaces = [],
-    knativeClass = null,
-  }: Reach,
+  options: ReadOptions,
   named: readonly string[] = [],
 ): Promise<ClusterReading> {
-  const listed = resourceKinds.filter(({ fetch }) => fetch !== 'referenced');
-  // Other namespaces only have the revisions of StatefulSets and DaemonSets.
-  const withFunctions = functionNamespaces.filter((name) => namespaces.length === 0 || namespaces.includes(name));
+  const { namespaces = [] } = options;
   const read = await Promise.all(
-    listed.flatMap((kind) => {
-      if (kind.feature === 'mesh' && !mesh) return [];
-      if (kind.feature === 'knative' && knativeClass === null) return [];
-      if ((kind.feature === 'gatewayAPI' || kind === namespaceKind) && !gatewayApi) return [];
-      if (kind.feature !== 'functions') return [readKind(client, kind, namespaces)];
-      return withFunctions.length === 0 ? [] : [readRevisions(client, kind, withFunctions)];
+    kinds.all.flatMap((kind) => {
+      if (kind.fetch === 'referenced' || (kind === namespaceKind && !isNeeded('Namespace', options))) return [];
+      return readKind(
+        client,
+        kind,
+        namespacesOf(kind.alwaysListed === true ? { ...kind, enabled: () => true } : kind, options),
+      );
     }),
   );
   const leaving = namespaces.length === 0 ? await terminatingNamespaces(client) : new Set();
@@ -82,11 +58,7 @@ export async function readCluster(
   const empty = named.filter((name) => !kept.some(({ raw }) => raw.namespace === name));
   await Promise.all(empty.map((name) => existing(client, name)));
   const raws = kept.map(({ raw }) => raw);
-  const keys = [
-    ...raws.flatMap((raw) => secretReferences(raw, undefined, knativeClass)).map((key) => `Secret/${key}`),
-    ...raws.flatMap(gatewayReferences),
-    ...(configMaps ? raws.flatMap((raw) => configMapReferences(raw, nginx)).map((key) => `ConfigMap/${key}`) : []),
-  ];
+  const keys = raws.flatMap((raw) => referencesOf(raw, options));
   const referenced = await readReferenced(client, keys, namespaces);
   return {
     objects: [...raws, ...referenced.objects],
@@ -124,14 +96,11 @@ async function readKind(
   kind: ResourceKind,
   namespaces: readonly string[],
 ): Promise<{ kept: KeptObject[]; note?: string }> {
-  // Permissions limited to some namespaces do not cover cluster-scoped kinds.
-  if (kind.scope === 'Cluster' && namespaces.length > 0) return { kept: [] };
   try {
-    const places = namespaces.length === 0 ? [''] : namespaces;
-    const objects = await Promise.all(places.map((namespace) => listObjects(client, kind, namespace)));
+    const objects = await Promise.all(namespaces.map((namespace) => listObjects(client, kind, namespace)));
     // `convert` recognizes its own routes by an annotation, which the operator does not keep.
     const { annotations: _unused, ...annotated } = kind;
-    const read = kind.feature === 'gatewayAPI' ? annotated : kind;
+    const read = kind.status === undefined ? kind : annotated;
     return { kept: objects.flat().map((object) => readKept(read, object)) };
   } catch (error) {
     const trouble = troubleOf(error);
@@ -153,15 +122,6 @@ async function readKind(
   }
 }
 
-async function readRevisions(
-  client: ApiClient,
-  kind: ResourceKind,
-  namespaces: readonly string[],
-): ReturnType<typeof readKind> {
-  const read = await readKind(client, kind, namespaces);
-  return { ...read, kept: read.kept.filter(({ raw }) => raw.labels[functionLabel] !== undefined) };
-}
-
 /** `keys`: `kind/namespace/name`. */
 async function readReferenced(
   client: ApiClient,
@@ -174,7 +134,7 @@ async function readReferenced(
   const work = async (): Promise<void> => {
     for (let key = queue.shift(); key !== undefined; key = queue.shift()) {
       const [named = '', namespace = '', name = ''] = key.split('/');
-      const kind = resourceKindsByName.get(named);
+      const kind = kinds.get(named);
       if (kind === undefined || (namespaces.length > 0 && !namespaces.includes(namespace))) continue;
       try {
         const answer = await client.request({ path: objectPath(kind, namespace, name) });

@@ -3,26 +3,27 @@
 
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { addAll } from '#proxy/primitives/add-all.ts';
 import { FileTable, aboutFile } from '#operator/sources/file-table.ts';
 import { listFolder, readManifest, type FileProblem, type FileText } from '#operator/sources/manifest-folder.ts';
-import { decodeText } from '#operator/sources/text.ts';
-import { maxFileBytes } from '#operator/sources/yaml.ts';
 import { readNamedFiles } from '#operator/sources/named-files.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
-import { addAll } from '#proxy/primitives/add-all.ts';
+import { decodeText } from '#operator/sources/text.ts';
+import { maxFileBytes } from '#operator/sources/yaml.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import type { Terminal } from './terminal.ts';
 
 export async function readPlaces(
   places: readonly string[],
   { stdin }: Pick<Terminal, 'stdin'>,
 ): Promise<readonly ObjectEvent[]> {
-  const table = new FileTable();
+  const table = new FileTable(kinds);
   const events: ObjectEvent[] = [];
   // `./a.yaml` and `a.yaml` are one.
   for (const place of new Set(places.map((typed) => path.normalize(typed)))) {
     const read = place === '-' ? table.update('-', textOf(await stdin())) : await readPlace(table, place);
     addAll(events, read.length > 0 || states(table, place) ? read : nothingIn(place));
-    addAll(events, await readNamedFiles(read, place === '-' ? '.' : place));
+    addAll(events, await readNamedFiles(read, place === '-' ? '.' : place, kinds));
   }
   return events;
 }

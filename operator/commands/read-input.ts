@@ -1,20 +1,19 @@
 // A command's input: objects from files, a cluster, or both. With both, the files override the cluster as if they had
 // been applied, and only their objects are validated.
 
-import type { CompilerOptions } from '#operator/compile/compile.ts';
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { SettingsError } from '#proxy/process/flags.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { ClusterError } from '#operator/kubernetes/cluster.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
 import { troubleOf } from '#operator/kubernetes/trouble.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
-import type { RawObject } from '#operator/resources/object.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { type RawObject, keyOf } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
 import { compilePolicies } from '#operator/sources/rego/compiled-policies.ts';
 import { createStore, type ObjectChange, type Store } from '#operator/store/store.ts';
 import { readShards } from '#operator/tenancy/config-maps.ts';
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
 import type { CommandArguments } from './arguments.ts';
 import { readOperatorFlags } from './operator-flags.ts';
 import type { PlacedFinding } from './placed-finding.ts';
@@ -86,8 +85,7 @@ async function readClusterOrSay(asked: CommandArguments, terminal: Terminal): Pr
   if (note !== '') tell(note);
   const adopted = asked.adopt(flags, place);
   const { namespace: named } = asked.settings;
-  const { nginx, knativeClass } = adopted.compiler.ingress ?? {};
-  const reading = await readCluster(client, { ...adopted.settings, nginx, knativeClass }, named);
+  const reading = await readCluster(client, adopted.compiler, named);
   const watched = namespacesIn(flags);
   const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
   if (unread.length > 0)

@@ -10,10 +10,10 @@ import { getOrInsert } from '#proxy/primitives/get-or-insert.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { HttpServerSpec, PathSpec } from '#operator/resources/http-server.ts';
 import { facts, keepsPath, type KnownFilter, walkFlow } from './flow-walk.ts';
-import type { CellKind, Reader } from './graph.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
+import type { Place } from './inputs.ts';
 import { mayOverlap, type PathText, plainText, regexpText, textsOf } from './path-texts.ts';
 import { globalFilterCell, pipelineCell } from './pipelines.ts';
-import type { Place } from './references.ts';
 
 interface Selector {
   readonly methods: readonly string[];
@@ -31,7 +31,7 @@ interface Traits {
 /** Key: that of a Pipeline or GlobalFilter. One entry for each of its pipelines; none if it is missing or refused. */
 const traitsCell: CellKind<readonly Traits[]> = {
   name: 'pipeline-traits',
-  level: 4,
+  level: levels.holders,
   same: sameValue,
   compute: (key, read) =>
     read

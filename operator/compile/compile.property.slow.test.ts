@@ -7,8 +7,9 @@ import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { unitKinds } from '#proxy/contract/units.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { type CompileChange, type Compiler, createCompiler } from './compile.ts';
+import { type CompileChange, type Compiler } from './compile.ts';
 import type { CompiledUnit } from './result.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const servers = ['a', 'b', 'c'];
 const backends = ['p', 'q', 'absent'];

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, createCompiler, type CompileChange } from './compile.ts';
+import { type CompileChange } from './compile.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 const server = (name: string, spec: Record<string, unknown> = {}): RawObject =>
   rawObject('HTTPServer', name, {

@@ -8,47 +8,27 @@
 
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
-import { defaultClassName, isOfClass } from '#operator/resources/class-name.ts';
-import { placementAnnotations } from '#operator/resources/gateway/placement.ts';
-import { readableAnnotations } from '#operator/resources/ingress/annotations.ts';
-import { knativeClassAnnotation, knativeClassOf } from '#operator/resources/knative-ingress.ts';
+import { isOurs } from '#operator/resources/class-name.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import { type DiscoveredAddress, discoveredKind } from '#operator/resources/registry/discovered-service.ts';
+import { parseObject, type ParseResult } from '#operator/resources/parse-object.ts';
 import { type Claim, claimId, claimsOf } from './claims.ts';
 import { digest, type Output, sameOutput, sameUnit, specDigest } from './emit.ts';
 import { moduleNamespace } from './filter-code.ts';
-import { type Fleet, fleetInput } from './fleet.ts';
 import { fleetListenerCell } from './fleet-listeners.ts';
-import { functionCell } from './functions/functions.ts';
-import { allowedFunction, type FunctionOptions, functionOptions, functionsOfFiles } from './functions/options.ts';
-import type { GatewayApiFacts } from './gateway-facts.ts';
-import { backendTlsPolicyCell } from './gateway/backend-tls.ts';
-import { gatewayClassCell } from './gateway/classes.ts';
-import { gatewayCell } from './gateway/gateway-units.ts';
-import { type GatewayOptions, gatewayOptions } from './gateway/options.ts';
-import { listenerSetCell } from './gateway/listener-set-units.ts';
-import { routeCell } from './gateway/routes.ts';
-import { type CellChange, type CellKind, Graph } from './graph.ts';
+import { fleetInput } from './fleet.ts';
+import { type CellChange, type CellKind, Graph, provide, levels } from './graph.ts';
 import { Group } from './group.ts';
-import { namedFiles, objects, type Parsed } from './inputs.ts';
+import { namedFiles, objects, type Parsed, watchedNamespaces, defaultSecret, knownKinds } from './inputs.ts';
+import type { CompilerOptions } from './options.ts';
 import { globalFilterCell, pipelineCell } from './pipelines.ts';
-import { classCell } from './ingress/class.ts';
-import { ingressListenerCell, ingressPorts } from './ingress/listeners.ts';
-import { ingressOfFiles, type IngressOptions, ingressOptions } from './ingress/options.ts';
-import { ingressCell } from './ingress/ingresses.ts';
-import { knativeIngressCell } from './knative/ingresses.ts';
-import { serviceMeshCell } from './mesh/service-mesh.ts';
-import { mqttProxyCell } from './mqtt-proxy.ts';
-import { discovered } from './registries/pools.ts';
-import { registryCell } from './registries/registry.ts';
-import type { CompiledUnit, CompileDelta, RegistryAccess } from './result.ts';
+import type { CompiledUnit, CompileDelta } from './result.ts';
 import { serverCell } from './routes.ts';
 import { areaClaims } from './tenancy/areas.ts';
 import { changedHostClaims, holderCell } from './tenancy/holders.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
-import { operatorNamespace, type Tenancy, tenancyInput } from './tenancy/options.ts';
+import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 
 /** A change since the last update, as in the store's ObjectChange. */
@@ -66,57 +46,38 @@ export interface Compiler {
   lostHosts(object: RawObject): readonly Diagnostic[];
   /** The findings that an object would have if it were stored now. Null if that takes more than `maxSteps` steps. */
   preview(object: RawObject, maxSteps: number): readonly Diagnostic[] | null;
+  /** Whether changes of the kind only affect live units, and so need not wait for others. */
+  isLive(kind: string): boolean;
   /** By name. */
   units(): ReadonlyMap<string, CompiledUnit>;
   /** By object key; objects without findings are absent. */
   diagnostics(): ReadonlyMap<string, readonly Diagnostic[]>;
 }
 
-/** Where settings of ports come from: the fleet or, for files, the first HTTPServer by namespace/name. */
-type PortMode = { readonly portMode: 'files' } | { readonly portMode: 'fleet'; readonly fleet: Fleet };
-
-export type CompilerOptions = PortMode & {
-  /** HTTPServers and functions of other classes are ignored. */
-  readonly className?: string;
-  /** Defaults to the options for a folder of manifests. */
-  readonly ingress?: IngressOptions;
-  /** Defaults to the options for a folder of manifests. */
-  readonly functions?: FunctionOptions;
-  /** Absent = no Gateway has a Service of its own. */
-  readonly gateways?: GatewayOptions;
-  /** Absent = `trusted`. */
-  readonly tenancy?: Tenancy;
-  /** For commands: the shards of a cluster's record of hosts. New hosts count as if the leader had recorded them. */
-  readonly hostRecord?: readonly (RecordShard | null)[];
-  /** In a cluster: the namespace whose ConfigMaps may contain modules of filters. Absent = none. */
-  readonly customFiltersFrom?: string;
-  /** The operator's namespace, whose registries are trusted with `tenancy: strict`. Absent = none. */
-  readonly registriesHome?: string;
-  /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
-  readonly trace?: (step: string) => void;
-  /** Called when a step looks for an object, a claim or a setting that is not there. */
-  readonly onMiss?: (input: string, key: string) => void;
-};
-
 /** Compiles all objects at once, for commands and tests. Returns the delta from an empty state. */
-export function compile(all: readonly RawObject[], options?: CompilerOptions): CompileDelta {
+export function compile(all: readonly RawObject[], options: CompilerOptions): CompileDelta {
   return createCompiler(options).update(all.map((object) => ({ type: 'upsert', object })));
 }
 
-export function createCompiler(options: CompilerOptions = { portMode: 'files' }): Compiler {
-  const graph = new Graph(options);
+export function createCompiler(options: CompilerOptions): Compiler {
+  const { kinds, hooks } = options;
+  const provided = [provide(knownKinds, kinds), ...hooks.flatMap(({ provides = [] }) => provides)];
+  const graph = new Graph({ ...options, provided });
   const known = new Map<string, Known>();
   const groups = new Map<string, Group<unknown>>();
   const outputs = createOutputs();
-  if (options.ingress !== undefined) graph.set(ingressOptions, '', options.ingress);
-  if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
-  if (options.gateways !== undefined) graph.set(gatewayOptions, '', options.gateways);
+  const cells = new Map(
+    [coreOutputs, ...hooks.map((each) => each.outputs ?? {})].flatMap((all) => Object.entries(all)),
+  );
+  const inputs = new Map(hooks.flatMap((each) => Object.entries(each.inputs ?? {})));
+  for (const each of hooks) each.start?.(graph, options);
+  if (options.namespaces !== undefined) graph.set(watchedNamespaces, '', options.namespaces);
+  if (options.defaultCertificate !== undefined) graph.set(defaultSecret, '', options.defaultCertificate);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
-  if (options.registriesHome !== undefined) graph.set(operatorNamespace, '', options.registriesHome);
+  if (options.operatorNamespace !== undefined) graph.set(operatorNamespace, '', options.operatorNamespace);
   const setShard = recordInputs(graph);
   if (options.hostRecord !== undefined) graph.set(awaitsRecord, '', false);
   options.hostRecord?.forEach((shard, index) => setShard(index, shard));
-  for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
   if (options.portMode === 'fleet') {
     graph.set(fleetInput, '', options.fleet);
     graph.set(moduleNamespace, '', options.customFiltersFrom ?? '');
@@ -125,23 +86,15 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
 
   const take = (change: CompileChange): void => {
     const key = change.type === 'delete' ? change.key : keyOf(change.object);
-    if (key.startsWith(`${fileKind}/`)) {
-      graph.set(namedFiles, key, change.type === 'delete' ? null : change.object.spec);
-      return;
-    }
-    if (key.startsWith(`${discoveredKind}/`)) {
-      // Type-safe because only operator/registries makes this kind.
-      const addresses = change.type === 'delete' ? null : (change.object.spec['addresses'] as DiscoveredAddress[]);
-      graph.set(discovered, key, addresses);
-      return;
-    }
-    if (key.startsWith(`${hostRecordKind}/`)) {
-      // Type-safe because only operator/tenancy makes this kind.
-      setShard(Number(key.split('/')[2]), change.type === 'delete' ? null : (change.object.spec as RecordShard));
-      return;
-    }
+    const kind = key.slice(0, key.indexOf('/'));
+    const spec = change.type === 'delete' ? null : change.object.spec;
+    if (kind === fileKind) return graph.set(namedFiles, key, spec);
+    // Type-safe because only the keeper of the record makes this kind.
+    if (kind === hostRecordKind) return setShard(Number(key.split('/')[2]), spec as RecordShard | null);
+    const setInput = inputs.get(kind);
+    if (setInput !== undefined) return setInput(graph, key, spec);
     const before = known.get(key);
-    const content = change.type === 'delete' ? undefined : contentOf(change.object, before);
+    const content = change.type === 'delete' ? undefined : contentOf(change.object, before, options.kinds);
     if (before?.content === content) return;
     const after = change.type === 'delete' || content === undefined ? null : read(change.object, content, options);
     if (after === null) known.delete(key);
@@ -156,10 +109,10 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
       if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, group.size > 0);
     }
     graph.set(objects, key, after === null ? null : after.parsed);
-    const kind = outputKinds[key.slice(0, key.indexOf('/'))];
+    const cell = cells.get(kind);
     // Objects without outputs or findings, such as most Services, get no cell: there may be ten thousand of them.
-    const wanted = after !== null && (kind !== undefined || after.parsed.diagnostics.length > 0);
-    graph.want(kind ?? findingsCell, key, wanted);
+    const wanted = after !== null && (cell !== undefined || after.parsed.diagnostics.length > 0);
+    graph.want(cell ?? findingsCell, key, wanted);
   };
 
   return {
@@ -172,10 +125,11 @@ export function createCompiler(options: CompilerOptions = { portMode: 'files' })
       return outputs.take(graph.settle());
     },
     lostHosts(object) {
-      const { parsed } = read(object, contentOf(object, undefined), options);
+      const { parsed } = read(object, contentOf(object, undefined, options.kinds), options);
       return graph.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
     },
-    preview: (object, maxSteps) => preview(object, { graph, known, groups, options }, maxSteps),
+    preview: (object, maxSteps) => preview(object, { graph, known, groups, cells, options }, maxSteps),
+    isLive: (kind) => kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true,
     units: () => outputs.units,
     diagnostics: () => outputs.diagnostics,
   };
@@ -185,6 +139,8 @@ interface CompilerState {
   readonly graph: Graph;
   readonly known: ReadonlyMap<string, Known>;
   readonly groups: ReadonlyMap<string, Group<unknown>>;
+  /** By kind. */
+  readonly cells: ReadonlyMap<string, CellKind<Output>>;
   readonly options: CompilerOptions;
 }
 
@@ -196,7 +152,7 @@ function preview(object: RawObject, state: CompilerState, maxSteps: number): rea
   };
   const graph = new Graph({ base: state.graph, trace });
   const key = keyOf(object);
-  const after = read(object, contentOf(object, undefined), state.options);
+  const after = read(object, contentOf(object, undefined, state.options.kinds), state.options);
   const groups = new Map<string, Group<unknown>>();
   for (const claim of changedClaims(state.known.get(key), after)) {
     const id = `${claim.kind.name} ${claim.key}`;
@@ -206,7 +162,7 @@ function preview(object: RawObject, state: CompilerState, maxSteps: number): rea
   }
   graph.set(objects, key, after.parsed);
   try {
-    return graph.ask((reader) => reader.get(outputKinds[object.kind] ?? findingsCell, key).diagnostics);
+    return graph.ask((reader) => reader.get(state.cells.get(object.kind) ?? findingsCell, key).diagnostics);
   } catch (error) {
     if (steps > maxSteps) return null;
     throw error;
@@ -230,28 +186,20 @@ interface Known {
 }
 
 function read(object: RawObject, content: Content, options: CompilerOptions): Known {
-  const { className = defaultClassName, portMode, tenancy = 'trusted' } = options;
   const { kind, namespace, name } = object;
   const { spec, annotations, imported } = content;
-  const ours =
-    kind === 'KnativeIngress'
-      ? knativeClassOf(annotations) === (options.ingress ?? ingressOfFiles).knativeClass
-      : isOfClass(object, className);
-  const result = ours
-    ? parseObject(
-        { ...object, ...content },
-        { defaultCertificate: portMode === 'fleet', nginx: options.ingress?.nginx },
-      )
-    : nobodys;
-  const { value, diagnostics } = allowedFunction(result, options.functions ?? functionsOfFiles, tenancy);
+  const raw = { ...object, ...content };
+  let result = isOurs(raw, options) ? parseObject(raw, options) : nobodys;
+  for (const { restrict } of options.hooks) result = restrict?.(result, options) ?? result;
+  const { value, diagnostics } = result;
   const source = { origin: { kind, namespace, name }, inputs: inputsOf(spec, annotations) };
   const stated = value?.kind === 'HTTPServer' ? statedBy(spec) : nothingStated;
   const parsed: Parsed = { object: value, diagnostics: content.refusedEdit ?? diagnostics, source, stated, imported };
-  return { content, parsed, claims: claimsOf(parsed, tenancy) };
+  return { content, parsed, claims: claimsOf(parsed, options) };
 }
 
 /** The result for an object of another class. Its errors are not ours to report. */
-const nobodys = { value: null, diagnostics: [] };
+const nobodys: ParseResult = { value: null, diagnostics: [] };
 
 /** Unused for other kinds, where a Set for each of ten thousand Services would waste memory. */
 const nothingStated: ReadonlySet<string> = new Set();
@@ -263,20 +211,12 @@ function statedBy(spec: Content['spec']): ReadonlySet<string> {
 const none: Readonly<Record<string, string>> = {};
 
 /** Unchanged parts keep their identity, so that results cached for them are reused. */
-function contentOf(object: RawObject, before: Known | undefined): Content {
+function contentOf(object: RawObject, before: Known | undefined, kinds: Kinds): Content {
   const { kind, spec, labels, createdAt, imported, refusedEdit } = object;
-  const annotations = annotationsOf[kind]?.(object.annotations) ?? none;
+  const annotations = kinds.get(kind)?.usedAnnotations?.(object.annotations) ?? none;
   const content = { spec, labels, annotations, createdAt, imported };
   return sharedValue(before?.content, refusedEdit === undefined ? content : { ...content, refusedEdit });
 }
-
-/** Kinds that are configured by annotations, and the annotations that are read. */
-const annotationsOf: Readonly<Record<string, (all: RawObject['annotations']) => RawObject['annotations']>> = {
-  Ingress: readableAnnotations,
-  IngressClass: (all) => all,
-  GatewayClass: placementAnnotations,
-  KnativeIngress: (all) => ({ [knativeClassAnnotation]: knativeClassOf(all) }),
-};
 
 function inputsOf(spec: Content['spec'], annotations: Content['annotations']): string {
   const digested = specDigest(spec);
@@ -298,29 +238,12 @@ function changedClaims(before: Known | undefined, after: Known | null): Claim[] 
   return [...gone, ...changed];
 }
 
-/** What an object of a kind compiles to. Objects of other kinds have findings only. */
-const outputKinds: Readonly<Record<string, CellKind<Output>>> = {
-  HTTPServer: serverCell,
-  BackendTLSPolicy: backendTlsPolicyCell,
-  Pipeline: pipelineCell,
-  GlobalFilter: globalFilterCell,
-  FunctionSpec: functionCell,
-  ServiceRegistry: registryCell,
-  ServiceMesh: serviceMeshCell,
-  MQTTProxy: mqttProxyCell,
-  Ingress: ingressCell,
-  IngressClass: classCell,
-  GatewayClass: gatewayClassCell,
-  Gateway: gatewayCell,
-  ListenerSet: listenerSetCell,
-  HTTPRoute: routeCell,
-  GRPCRoute: routeCell,
-  KnativeIngress: knativeIngressCell,
-};
+/** Objects of kinds without a cell only have findings. */
+const coreOutputs = { HTTPServer: serverCell, Pipeline: pipelineCell, GlobalFilter: globalFilterCell };
 
 const findingsCell: CellKind<Output> = {
   name: 'findings',
-  level: 1,
+  level: levels.lookups,
   same: sameOutput,
   compute: (key, reader) => ({ units: [], diagnostics: reader.get(objects, key)?.diagnostics ?? [] }),
 };
@@ -337,8 +260,7 @@ function createOutputs() {
       const removes = new Set<string>();
       const found = new Map<string, readonly Diagnostic[]>();
       const idle = new Map<string, boolean>();
-      const facts = new Map<string, GatewayApiFacts | null>();
-      const registries = new Map<string, RegistryAccess | null>();
+      const facts = new Map<string, object | null>();
       for (const { key, before, after } of changes) {
         if (!isOutput(before) && !isOutput(after)) continue;
         for (const { unit } of isOutput(before) ? before.units : []) removes.add(unit.name);
@@ -347,7 +269,6 @@ function createOutputs() {
         if (!sameValue(now, diagnostics.get(key) ?? [])) found.set(key, now);
         if (isIdle(before) !== isIdle(after)) idle.set(key, isIdle(after));
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
-        if (!sameValue(accessOf(before), accessOf(after))) registries.set(key, accessOf(after));
       }
       for (const name of upserts.keys()) removes.delete(name);
       for (const name of removes) units.delete(name);
@@ -368,7 +289,6 @@ function createOutputs() {
         diagnostics: found,
         ...(idle.size > 0 && { idle }),
         ...(facts.size > 0 && { facts }),
-        ...(registries.size > 0 && { registries }),
         ...(hostClaims.size > 0 && { hostClaims }),
       };
     },
@@ -379,12 +299,8 @@ function isIdle(value: unknown): boolean {
   return isOutput(value) && value.idle === true;
 }
 
-function factsOf(value: unknown): GatewayApiFacts | null {
+function factsOf(value: unknown): object | null {
   return isOutput(value) ? (value.facts ?? null) : null;
-}
-
-function accessOf(value: unknown): RegistryAccess | null {
-  return isOutput(value) ? (value.registry ?? null) : null;
 }
 
 function isOutput(value: unknown): value is Output {

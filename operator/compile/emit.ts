@@ -7,8 +7,7 @@ import type { AnyUnit, Origin, UnitContent, UnitKind } from '#proxy/contract/uni
 import { canonicalJson } from '#proxy/primitives/canonical.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
-import type { GatewayApiFacts } from './gateway-facts.ts';
-import type { CompiledUnit, RegistryAccess } from './result.ts';
+import type { CompiledUnit } from './result.ts';
 
 /** An object that a unit comes from. */
 export interface Source {
@@ -23,10 +22,8 @@ export interface Output {
   readonly diagnostics: readonly Diagnostic[];
   /** It has units, but none of its paths serves a request: they are closed, or other objects take precedence. */
   readonly idle?: boolean;
-  /** Only for objects of the Gateway API that are ours. */
-  readonly facts?: GatewayApiFacts | undefined;
-  /** Only for a ServiceRegistry that can be used. */
-  readonly registry?: RegistryAccess | undefined;
+  /** Plain data for the extension that owns the kind, for example for its status. The core only passes it on. */
+  readonly facts?: object | undefined;
 }
 
 export function emit<K extends UnitKind>(

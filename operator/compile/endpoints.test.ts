@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { EndpointsContent } from '#proxy/contract/units.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile } from './compile.ts';
+import { compile } from '#test/support/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -5,7 +5,7 @@ import type { EndpointsContent } from '#proxy/contract/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
 import { digest, emit, type Output, sameOutput, type Source } from './emit.ts';
-import type { CellKind, Reader } from './graph.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
 import { find, serviceSlices } from './inputs.ts';
 import { portNamed, spokenOf } from './references.ts';
 import { writtenBy } from './tenancy/addresses.ts';
@@ -26,7 +26,7 @@ interface WantedPort {
 /** Key: `namespace/service/port`, with the port as written in the pool. */
 export const endpointsCell: CellKind<Output> = {
   name: 'endpoints',
-  level: 1,
+  level: levels.lookups,
   same: sameOutput,
   compute(key, read) {
     const found = serviceEndpoints(read, key);

@@ -6,8 +6,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { type CompiledRego, compiledRegoKey } from '#operator/resources/rego.ts';
 import { fleetInput } from './fleet.ts';
 import type { InputKind, Reader } from './graph.ts';
-import { namedFiles } from './inputs.ts';
-import type { Place } from './references.ts';
+import { namedFiles, type Place } from './inputs.ts';
 
 /** The only namespace of a cluster whose ConfigMaps may contain modules; `` = none. Key: ``. */
 export const moduleNamespace: InputKind<string> = { name: 'module-namespace', level: 0, absent: '' };

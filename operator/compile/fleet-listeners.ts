@@ -3,10 +3,9 @@
 import { noCertificate } from './certificates.ts';
 import { emit, type Output, sameOutput } from './emit.ts';
 import { type Fleet, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
-import type { CellKind, Reader } from './graph.ts';
-import { certificateCell } from './ingress/tls.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
 import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts';
-import { secretPair } from './secret-pairs.ts';
+import { secretPair, certificateCell } from './secret-pairs.ts';
 
 /** Source of units that do not come from an object. */
 const source = { origin: { kind: 'Fleet', namespace: '', name: 'default' }, inputs: '' };
@@ -14,7 +13,7 @@ const source = { origin: { kind: 'Fleet', namespace: '', name: 'default' }, inpu
 /** Key: the port that clients connect to. */
 export const fleetListenerCell: CellKind<Output> = {
   name: 'fleet-listener',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const fleet = read.get(fleetInput, '');
@@ -43,7 +42,7 @@ function defaultCertificate(read: Reader, { defaultCertificate: secret, selfMade
 /** An empty unit if the Secret is missing or invalid, so that proxies keep the previous certificate. Key: the Secret. */
 const absentCell: CellKind<Output> = {
   name: 'absent-default-certificate',
-  level: 7,
+  level: levels.servers,
   same: sameOutput,
   compute(secret, read) {
     if (!('code' in secretPair(read, secret))) return { units: [], diagnostics: [] };
@@ -54,7 +53,7 @@ const absentCell: CellKind<Output> = {
 /** The unit is the same for all ports. Key: ''. */
 const selfMadeCell: CellKind<Output> = {
   name: 'self-made-certificate',
-  level: 7,
+  level: levels.servers,
   same: sameOutput,
   compute(_, read) {
     const reading = secretPair(read, `${selfMadeSecret.namespace}/${selfMadeSecret.name}`);

@@ -3,9 +3,9 @@ import { readFleetPorts } from '#operator/resources/fleet-port.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { createCompiler } from './compile.ts';
 import { type Fleet, selfMadeSecret } from './fleet.ts';
 import { ingressOfFiles } from './ingress/options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const http = { name: 'http', port: 80 };
 const https = { name: 'https', port: 443, https: true };

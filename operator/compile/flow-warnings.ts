@@ -3,9 +3,9 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
-import type { FlowContent } from './flow.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
-import type { Place } from './references.ts';
+import type { FlowContent } from './flow.ts';
+import type { Place } from './inputs.ts';
 
 /** `after`: the `afterPipeline` of a GlobalFilter, which runs when the route has been served. */
 export type Stage = 'before' | 'main' | 'after';

@@ -6,7 +6,7 @@ import type { PipelineContent } from '#proxy/contract/units.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import type { BranchNode, FlowNode } from '#operator/resources/pipeline.ts';
-import type { Place } from './references.ts';
+import type { Place } from './inputs.ts';
 
 export type FlowContent = PipelineContent['flow'];
 

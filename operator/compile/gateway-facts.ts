@@ -4,6 +4,9 @@
 // Facts name only what is wrong, with the specification's reason: an absent fault is a condition that holds. Status adds
 // generations, times, addresses and Programmed, which depends on the proxies.
 
+import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
+import type { CompileDelta } from './result.ts';
+
 /** Why a condition does not hold. The message is that of the finding which goes with it. */
 export interface Fault<Reason extends string> {
   readonly reason: Reason;
@@ -132,4 +135,11 @@ export interface PolicyFacts {
   readonly kind: 'policy';
   readonly refused?: Fault<'Conflicted' | 'Invalid' | 'TargetNotFound' | 'NoValidCACertificate'> | undefined;
   readonly unresolved?: Fault<'InvalidCACertificateRef' | 'InvalidKind' | 'RefNotPermitted'> | undefined;
+}
+
+/** The facts that a compile has changed, by object key; null = the object is no longer ours. */
+export function gatewayFactsIn(delta: CompileDelta | undefined): Map<string, GatewayApiFacts | null> {
+  const own = [...(delta?.facts ?? [])].filter(([key]) => gatewayApiKinds.has(key.slice(0, key.indexOf('/'))));
+  // Type-safe because the cells of this dialect make the facts of its kinds.
+  return new Map(own as [string, GatewayApiFacts | null][]);
 }

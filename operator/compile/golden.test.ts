@@ -13,9 +13,9 @@ import { httpServerSchema } from '#operator/resources/http-server.ts';
 import { intermediateCiphers, intermediateCurves } from '#operator/resources/tls.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { SessionAcks } from '#operator/status/acks.ts';
-import { createStatusTable, type ObjectStatus } from '#operator/status/status.ts';
+import { type ObjectStatus } from '#operator/status/status.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
-import { type CompilerOptions, createCompiler } from './compile.ts';
+import { createStatusTable, createCompiler, type TestOptions } from '#test/support/extensions.ts';
 
 const testdata = join(import.meta.dirname, 'testdata');
 const cases = readdirSync(testdata).toSorted();
@@ -50,7 +50,7 @@ describe.each(cases)('golden case %s', (name) => {
   });
 });
 
-function optionsOf(text: string): CompilerOptions {
+function optionsOf(text: string): TestOptions {
   const [, stated] = /^# fleet: (.*)$/m.exec(text) ?? [];
   const read = stated === undefined ? null : readFleetPorts(stated);
   if (read === null) return { portMode: 'files', tenancy: /^# tenancy: strict$/m.test(text) ? 'strict' : 'trusted' };

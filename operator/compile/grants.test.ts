@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { createCompiler } from './compile.ts';
-import { ingressOfFiles } from './ingress/options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const own = 'easegress.megaease.com';
 const pair = testAuthority('grants').server('shop.test');
@@ -141,8 +140,7 @@ describe('a Service of another namespace', () => {
 
 describe('an operator of some namespaces', () => {
   it('says that it does not read the one that is named, where no ReferenceGrant would help', () => {
-    const ingress = { ...ingressOfFiles, namespaces: ['default', 'team'] };
-    const compiler = createCompiler({ portMode: 'files', ingress });
+    const compiler = createCompiler({ portMode: 'files', namespaces: ['default', 'team'] });
     compiler.update([{ type: 'upsert', object: server() }]);
     const messages = (compiler.diagnostics().get('HTTPServer/default/web') ?? []).map(({ message }) => message);
     expect(messages).toEqual([expect.stringContaining('add it to `watchNamespaces` in the values of the chart')]);

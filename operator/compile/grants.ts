@@ -3,11 +3,10 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
-import { apiKindOf, resourceKindsByName } from '#operator/resources/index.ts';
 import type { ReferenceGrantSpec } from '#operator/resources/reference-grant.ts';
-import type { CellKind, InputKind, Reader } from './graph.ts';
+import { type CellKind, type InputKind, type Reader, levels } from './graph.ts';
 import type { Group } from './group.ts';
-import { ingressOptions } from './ingress/options.ts';
+import { watchedNamespaces, apiNamesOf } from './inputs.ts';
 
 /** Grants of a namespace. Key: the namespace. */
 export const referenceGrants: InputKind<Group<ReferenceGrantSpec> | null> = {
@@ -19,7 +18,7 @@ export const referenceGrants: InputKind<Group<ReferenceGrantSpec> | null> = {
 /** Key: kind and namespace of the referring object, then kind, namespace and name of the target. */
 const grantedCell: CellKind<boolean> = {
   name: 'granted',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(key, read) {
     const [fromKind = '', fromNamespace = '', kind = '', namespace = '', name = ''] = key.split(' ');
@@ -29,14 +28,13 @@ const grantedCell: CellKind<boolean> = {
 
 /** Like isGranted(), for cells of the lowest level. They run again whenever a grant in the target's namespace changes. */
 export function grantsAllow(read: Reader, referrer: Omit<Origin, 'name'>, { kind, namespace, name }: Origin): boolean {
-  const { kind: fromKind, namespace: fromNamespace } = referrer;
+  const [source, target] = [apiNamesOf(read, referrer.kind), apiNamesOf(read, kind)];
   for (const [, { from, to }] of read.get(referenceGrants, namespace)?.entries() ?? []) {
     const given = from.some(
-      (each) =>
-        each.group === groupOf(fromKind) && each.kind === apiKindOf(fromKind) && each.namespace === fromNamespace,
+      (each) => each.group === source.group && each.kind === source.kind && each.namespace === referrer.namespace,
     );
     if (!given) continue;
-    if (to.some((each) => each.group === groupOf(kind) && each.kind === apiKindOf(kind) && isNamed(each.name, name)))
+    if (to.some((each) => each.group === target.group && each.kind === target.kind && isNamed(each.name, name)))
       return true;
   }
   return false;
@@ -44,10 +42,6 @@ export function grantsAllow(read: Reader, referrer: Omit<Origin, 'name'>, { kind
 
 function isNamed(granted: string | null | undefined, name: string): boolean {
   return granted === undefined || granted === null || granted === '' || granted === name;
-}
-
-function groupOf(kind: string): string {
-  return resourceKindsByName.get(kind)?.group ?? '';
 }
 
 /** Whether the target's namespace lets `from` refer to it. Who is in that namespace needs no grant. */
@@ -74,13 +68,13 @@ export function notGranted(
   told: { readonly object: Origin; readonly path: string },
 ): Diagnostic {
   const title = `${target.kind} ${target.namespace}/${target.name}`;
-  const { namespaces } = read.get(ingressOptions, '');
+  const namespaces = read.get(watchedNamespaces, '');
   if (namespaces.length > 0 && !namespaces.includes(target.namespace)) {
     const message = `${title} is in a namespace that the operator does not watch; add it to \`watchNamespaces\` in the values of the chart (\`--namespace\`), or use a ${target.kind} in ${from.namespace}`;
     return diagnostic('CrossNamespaceReference', told.object, told.path, message);
   }
   const message =
     `${title} is in another namespace, which does not allow this; create a ReferenceGrant there ` +
-    `from ${apiKindOf(from.kind)} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
+    `from ${apiNamesOf(read, from.kind).kind} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
   return diagnostic('CrossNamespaceReference', told.object, told.path, message);
 }

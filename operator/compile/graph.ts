@@ -7,10 +7,23 @@
 // If the new value of a cell is the `same` as the old one, its readers do not run. Cells without readers are removed.
 // compile.ts runs the graph; the other files in this folder define the cells.
 
+/** The levels of cells, named after their main members. Inputs have level 0. */
+export const levels = {
+  lookups: 1,
+  objects: 2,
+  pipelines: 3,
+  holders: 4,
+  hosts: 5,
+  hostTables: 6,
+  servers: 7,
+  routes: 8,
+  sidecars: 9,
+} as const;
+
 /** A kind of step. Steps may only read kinds of a lower `level`. */
 export interface CellKind<T> {
   readonly name: string;
-  readonly level: number;
+  readonly level: (typeof levels)[keyof typeof levels];
   /** `before` may be reused to save work, but must not influence the value. */
   compute(key: string, read: Reader, before: T | undefined): T;
   same(before: T, after: T): boolean;
@@ -24,7 +37,22 @@ export interface InputKind<T> {
   readonly absent: T;
 }
 
+/** A place where extensions can plug in. The file that needs it declares it, and extensions call provide(). */
+export interface Hook<T> {
+  readonly name: string;
+  /** Never set. It only carries the type. */
+  readonly type?: T;
+}
+
+export type Provided = readonly [hook: Hook<unknown>, value: unknown];
+
+export function provide<T>(hook: Hook<T>, value: NoInfer<T>): Provided {
+  return [hook, value];
+}
+
 export interface Reader {
+  /** What extensions have provided, in their order. It never changes, so it is not recorded as a dependency. */
+  provided<T>(hook: Hook<T>): readonly T[];
   /** Returns the value. The reading cell runs again when it changes. */
   get<T>(kind: CellKind<T> | InputKind<T>, key: string): T;
   /** Keeps the cell alive without depending on its value, for cells that are outputs themselves. */
@@ -62,6 +90,8 @@ interface GraphOptions {
   readonly onMiss?: ((input: string, key: string) => void) | undefined;
   /** Supplies the inputs that this graph does not set. It is only read. */
   readonly base?: Graph;
+  /** Default: that of `base`. */
+  readonly provided?: readonly Provided[];
 }
 
 const nothing: readonly Cell[] = [];
@@ -73,9 +103,14 @@ export class Graph {
   private readonly changed = new Set<Cell>();
   private orphans = new Set<Cell>();
   private readonly options: GraphOptions;
+  private readonly provided: Reader['provided'];
 
   constructor(options: GraphOptions = {}) {
     this.options = options;
+    const byHook = Map.groupBy(options.provided ?? [], ([hook]) => hook);
+    const values = new Map([...byHook].map(([hook, all]) => [hook, all.map(([, value]) => value)]));
+    // Type-safe because provide() pairs each hook with its type of value.
+    this.provided = options.base?.provided ?? (<T>(hook: Hook<T>) => (values.get(hook) ?? nothing) as readonly T[]);
   }
 
   /** Sets an input, or removes it if the value is `absent`. Set a group again after changing it in place. */
@@ -139,6 +174,7 @@ export class Graph {
       return cell.value;
     };
     return question({
+      provided: this.provided,
       get: <V>(kind: CellKind<V> | InputKind<V>, key: string): V =>
         get(kind as CellKind<unknown> | InputKind<unknown>, key) as V,
       hold: (kind, key) => void get(kind as CellKind<unknown>, key),
@@ -167,6 +203,7 @@ export class Graph {
       return read.value;
     };
     const reader: Reader = {
+      provided: this.provided,
       get: <T>(target: CellKind<T> | InputKind<T>, key: string): T => link(target, key, true) as T,
       hold: (target, key) => void link(target, key, false),
     };

@@ -6,8 +6,8 @@ import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { base64 } from '#test/support/tls-manifests.ts';
-import { compile, createCompiler } from './compile.ts';
 import { ingressOfFiles } from './ingress/options.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 const backend = { service: { name: 's', port: { number: 80 } } };
 const host = 'shop.test';

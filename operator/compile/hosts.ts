@@ -5,7 +5,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { HostMatch, OwnerContent } from '#proxy/contract/units.ts';
 import { mostHosts, type HttpServerSpec, type RuleSpec } from '#operator/resources/http-server.ts';
 import type { Source } from './emit.ts';
-import type { CellKind, Reader } from './graph.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
 import { hostText } from '#proxy/contract/host-text.ts';
 import { hostsOf } from './host-matches.ts';
 import { hostClaims } from './inputs.ts';
@@ -46,7 +46,7 @@ export function precedenceText({ rank, createdAt, key }: OwnerContent['precedenc
 /** `namespace/name` of the HTTPServer with precedence for a host, `` if there is none. HTTPServers go before Ingresses. */
 export const hostOwnerCell: CellKind<string> = {
   name: 'host-owner',
-  level: 5,
+  level: levels.hosts,
   same: (before, after) => before === after,
   compute(key, read) {
     const [port = ''] = key.split(' ', 1);

@@ -4,9 +4,10 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import type { TypedKind, TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source } from './emit.ts';
-import type { InputKind, Reader } from './graph.ts';
+import type { InputKind, Reader, Hook } from './graph.ts';
 import type { Group } from './group.ts';
 
 /** A parsed object. `object` is null if nothing in it is usable. */
@@ -90,4 +91,27 @@ export function namespaceLabels(read: Reader, name: string): Readonly<Record<str
 export function find<K extends TypedKind>(read: Reader, kind: K, namespace: string, name: string): Parsed<K> | null {
   // Type-safe because the key starts with the kind.
   return read.get(objects, `${kind}/${namespace}/${name}`) as Parsed<K> | null;
+}
+
+/** Location of a reference, for findings. */
+export interface Place {
+  readonly object: Origin;
+  readonly path: string;
+  /** The object with the reference, if it differs from `object`, which gets the finding: a Filter used by a Pipeline. */
+  readonly from?: Origin;
+}
+
+/** The watched namespaces of a cluster; empty = all. Key: ``. */
+export const watchedNamespaces: InputKind<readonly string[]> = { name: 'watched-namespaces', level: 0, absent: [] };
+
+/** `namespace/name` of the Secret in `--default-certificate`. Key: ``. */
+export const defaultSecret: InputKind<string | null> = { name: 'default-secret', level: 0, absent: null };
+
+/** The compiler provides it. */
+export const knownKinds: Hook<Kinds> = { name: 'kinds' };
+
+/** The group and the kind as objects state them in references. */
+export function apiNamesOf(read: Reader, kind: string): { readonly group: string; readonly kind: string } {
+  const known = read.provided(knownKinds)[0]?.get(kind);
+  return { group: known?.group ?? '', kind: known?.apiKind ?? kind };
 }

@@ -1,7 +1,7 @@
 // Settings of ports: address, TLS, client certificates, HTTP/3, keep-alive, limits and trusted peers apply to a port, not to
 // a single server. In a cluster they come from the fleet (fleet.ts). In a folder of manifests they come from the first valid
 // server on the port by namespace/name, or from a refused one if there is no other. A port without a server gets
-// them from a Gateway (gateway/port-settings.ts).
+// them from an extension (`portOpeners` in hooks.ts).
 // A server whose settings differ from those of its port is refused. Its hosts and paths stay in the routing table and
 // answer 503; otherwise a server that matches any host would get their requests.
 
@@ -10,11 +10,9 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import { defaultKeepAlive, type HttpServerSpec } from '#operator/resources/http-server.ts';
 import { emit, type Output, sameOutput } from './emit.ts';
 import { fleetInput, fleetPort } from './fleet.ts';
-import { portOfGateways } from './gateway/port-settings.ts';
-import type { CellKind, Reader } from './graph.ts';
-import { ingressOptions } from './ingress/options.ts';
-import { certificateCell } from './ingress/tls.ts';
-import { type Parsed, type PortClaim, portClaims, type PortSettings } from './inputs.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
+import { portOpeners } from './hooks.ts';
+import { type Parsed, type PortClaim, portClaims, type PortSettings, defaultSecret } from './inputs.ts';
 import {
   listenerContent,
   listenerOf,
@@ -23,6 +21,7 @@ import {
   settingNames,
   shownSettings,
 } from './port-settings.ts';
+import { certificateCell } from './secret-pairs.ts';
 
 /** Settings that a server expects of its port. */
 export function portClaimOf(spec: HttpServerSpec, { source, stated }: Pick<Parsed, 'source' | 'stated'>): PortClaim {
@@ -42,14 +41,14 @@ export function portOrder(spec: HttpServerSpec, owner: string): string {
 /** Settings of a port, by number. Null if it cannot be used: HTTP/3 is not supported yet, or the fleet lacks the port. */
 const settingsCell: CellKind<PortSettings | null> = {
   name: 'port-settings',
-  level: 1,
+  level: levels.lookups,
   same: sameSettings,
   compute(port, read) {
     if (read.get(fleetInput, '') !== null) {
       const stated = fleetPort(read, port);
       return stated === undefined ? null : portSettingsOf({ ...stated, http3: false, refused: false });
     }
-    const settings = (read.get(portClaims, port)?.first()?.value ?? portOfGateways(read, port))?.settings ?? null;
+    const settings = (read.get(portClaims, port)?.first()?.value ?? openerOf(read, port))?.settings ?? null;
     return settings === null || settings.http3 ? null : settings;
   },
 };
@@ -57,21 +56,27 @@ const settingsCell: CellKind<PortSettings | null> = {
 /** Where the settings come from. A separate cell, because only error messages need it. */
 const deciderCell: CellKind<string> = {
   name: 'port-decider',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(port, read) {
     if (read.get(fleetInput, '') !== null) return 'the fleet';
     const origin = read.get(portClaims, port)?.first()?.value.origin;
     if (origin !== undefined) return `${origin.kind} ${origin.namespace}/${origin.name}`;
-    const opened = portOfGateways(read, port);
-    return opened === null ? '' : `Gateway ${opened.gateway}`;
+    return openerOf(read, port)?.title ?? '';
   },
 };
+
+function openerOf(read: Reader, port: string): { title: string; settings: PortSettings } | undefined {
+  return read
+    .provided(portOpeners)
+    .map((open) => open(read, port))
+    .find((opened) => opened !== null);
+}
 
 /** The listener unit of a port whose settings come from a server. */
 export const listenerCell: CellKind<Output> = {
   name: 'listener',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(port, read) {
     const settings = read.get(settingsCell, port);
@@ -87,7 +92,7 @@ export const listenerCell: CellKind<Output> = {
 
 /** Unit of the certificate in `--default-certificate`. */
 export function namedDefault(read: Reader): string | null {
-  const { defaultCertificate: secret } = read.get(ingressOptions, '');
+  const secret = read.get(defaultSecret, '');
   if (secret === null) return null;
   read.hold(certificateCell, secret);
   return `certificate/${secret}/tls`;

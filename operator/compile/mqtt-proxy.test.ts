@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { explainRequest } from '#proxy/data-plane/explain.ts';
 import { readFleetPorts } from '#operator/resources/fleet-port.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { secretReferences } from '#operator/resources/secret-references.ts';
-import { compile, type CompilerOptions } from './compile.ts';
+import { compile, type TestOptions, secretReferences } from '#test/support/extensions.ts';
 
 function raw(kind: string, key: string, spec: RawObject['spec'], createdAt = ''): RawObject {
   const [namespace = '', name = ''] = key.split('/');
@@ -14,7 +13,7 @@ function raw(kind: string, key: string, spec: RawObject['spec'], createdAt = '')
 const broker = (key: string, spec: RawObject['spec'], createdAt = ''): RawObject =>
   raw('MQTTProxy', key, { anonymous: true, brokerMode: true, ...spec }, createdAt);
 
-function compiled(objects: readonly RawObject[], options?: CompilerOptions) {
+function compiled(objects: readonly RawObject[], options?: TestOptions) {
   const { upserts, diagnostics } = compile(objects, options);
   const units = upserts.map(({ unit }) => unit);
   return {
@@ -26,7 +25,7 @@ function compiled(objects: readonly RawObject[], options?: CompilerOptions) {
   };
 }
 
-function cluster(): CompilerOptions {
+function cluster(): TestOptions {
   const read = readFleetPorts(
     '[{"name":"http","port":80},{"name":"mqtt","port":1883,"bindPort":11883,"mqttNamespace":"iot"}]',
   );

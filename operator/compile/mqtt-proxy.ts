@@ -8,11 +8,12 @@ import { durationMs } from '#proxy/primitives/duration.ts';
 import { type MqttProxySpec, storeAddress } from '#operator/resources/mqtt-proxy.ts';
 import { emit, type Output, sameOutput } from './emit.ts';
 import { fleetInput } from './fleet.ts';
-import type { CellKind, Reader } from './graph.ts';
-import { find, objects, type Parsed } from './inputs.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
+import type { PathBackend } from './hooks.ts';
+import { find, objects, type Parsed, type Place } from './inputs.ts';
 import { compileMqttPort } from './mqtt-port.ts';
 import { pipelineCell, pipelineStateCell } from './pipelines.ts';
-import { hasErrors, type Place } from './references.ts';
+import { hasErrors } from './references.ts';
 import { shortNameWarning } from './short-names.ts';
 import { reachOf } from './tenancy/servers.ts';
 import { optionalText } from './values.ts';
@@ -20,7 +21,7 @@ import { optionalText } from './values.ts';
 /** Key: that of the object. */
 export const mqttProxyCell: CellKind<Output> = {
   name: 'mqtt-proxy',
-  level: 7,
+  level: levels.servers,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'MQTTProxy'> | null;
@@ -45,11 +46,7 @@ export const mqttProxyCell: CellKind<Output> = {
 };
 
 /** The backend of a path with `mqttProxy`. Only brokers of the path's own namespace can be named. */
-export function mqttBackend(
-  read: Reader,
-  name: string,
-  { object, path }: Place,
-): { readonly pipeline: string | null; readonly diagnostics: readonly Diagnostic[] } {
+export function mqttBackend(read: Reader, name: string, { object, path }: Place): PathBackend {
   const parsed = find(read, 'MQTTProxy', object.namespace, name);
   if (parsed !== null && parsed.object !== null) {
     return { pipeline: brokerUnitName(object.namespace, name), diagnostics: [] };

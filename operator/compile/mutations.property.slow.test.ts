@@ -10,8 +10,9 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { soundObjects } from '#test/support/mutation-world.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { type Json, mutated } from '#test/support/mutations.ts';
-import { type Compiler, createCompiler } from './compile.ts';
+import { type Compiler } from './compile.ts';
 import { ingressOfFiles } from './ingress/options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const read = readFleetPorts('');
 if ('faults' in read) throw new Error(read.faults.join());

@@ -10,20 +10,20 @@ import { addAll } from '#proxy/primitives/add-all.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline.ts';
 import { emit, type Output, sameOutput, type Source } from './emit.ts';
-import { compileFlow } from './flow.ts';
 import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
-import { functionNamed } from './functions/target.ts';
-import type { CellKind, Reader } from './graph.ts';
-import { objects, type Parsed } from './inputs.ts';
+import { compileFlow } from './flow.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
+import { functionNamed } from './hooks.ts';
+import { objects, type Parsed, type Place } from './inputs.ts';
+import { forwarderRetry } from './policies.ts';
 import { policyWarnings } from './policy-warnings.ts';
-import { filterNamed, type Place, type ServiceReference } from './references.ts';
+import { filterNamed, type ServiceReference } from './references.ts';
 import type { CompiledUnit } from './result.ts';
-import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { insideOf } from './tenancy/servers.ts';
+import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { takePools } from './upstreams.ts';
 import { rejectedByProxies, takeValues, valuesIn } from './values.ts';
-import { forwarderRetry } from './policies.ts';
 
 /** State of a pipeline for objects that refer to it. It does not change with the content of the pipeline. */
 export type PipelineState = 'missing' | 'refused' | 'sound';
@@ -37,7 +37,7 @@ const nothing: PipelineOutput = { units: [], diagnostics: [], sound: false };
 /** Key: the Pipeline's object key. */
 export const pipelineCell: CellKind<PipelineOutput> = {
   name: 'pipeline',
-  level: 3,
+  level: levels.pipelines,
   same: (before, after) => before.sound === after.sound && sameOutput(before, after),
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'Pipeline'> | null;
@@ -64,7 +64,7 @@ export const pipelineCell: CellKind<PipelineOutput> = {
 
 export const pipelineStateCell: CellKind<PipelineState> = {
   name: 'pipeline-state',
-  level: 4,
+  level: levels.holders,
   same: (before, after) => before === after,
   compute(key, read) {
     if (read.get(objects, key) === null) return 'missing';
@@ -75,7 +75,7 @@ export const pipelineStateCell: CellKind<PipelineState> = {
 /** Key: the GlobalFilter's object key. */
 export const globalFilterCell: CellKind<PipelineOutput> = {
   name: 'global-filter',
-  level: 3,
+  level: levels.pipelines,
   same: (before, after) => before.sound === after.sound && sameOutput(before, after),
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'GlobalFilter'> | null;
@@ -110,7 +110,7 @@ export interface GlobalFilterState {
 
 export const globalFilterStateCell: CellKind<GlobalFilterState> = {
   name: 'global-filter-state',
-  level: 4,
+  level: levels.holders,
   same: (a, b) =>
     a.state === b.state &&
     a.before === b.before &&
@@ -400,6 +400,6 @@ function resolve(
   const target = functionNamed(read, String(spec['function']), { ...place, path: `${place.path}.function` });
   if ('missing' in target) return target;
   // The pipeline behind the route of a function already has it as its source.
-  if (input.source.origin.kind !== 'FunctionSpec') from ??= target.source;
+  if (input.source.origin.kind !== target.source.origin.kind) from ??= target.source;
   return { kind, spec: target.spec, schema: schema.expandsTo, imported: false, from };
 }

@@ -6,7 +6,7 @@ import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { rateOf, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/resilience.ts';
-import type { Place } from './references.ts';
+import type { Place } from './inputs.ts';
 
 type Kind = ResiliencePolicy['kind'];
 type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { compile } from './compile.ts';
+import { compile } from '#test/support/extensions.ts';
 
 const servers = [{ url: 'http://a.test' }];
 const retry = { name: 'r', kind: 'Retry' };

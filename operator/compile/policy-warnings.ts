@@ -6,8 +6,8 @@ import type { Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/resilience.ts';
+import type { Place } from './inputs.ts';
 import { policyNamed } from './policies.ts';
-import type { Place } from './references.ts';
 
 type Warning = readonly [code: DiagnosticCode, field: string, message: string];
 

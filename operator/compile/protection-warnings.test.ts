@@ -6,9 +6,8 @@ import { protectionDiagnostics } from '#proxy/contract/diagnostics/protection.ts
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
-import { compile, createCompiler } from './compile.ts';
+import { readDocument, compile, createCompiler } from '#test/support/extensions.ts';
 
 type Spec = Record<string, unknown>;
 

@@ -2,19 +2,11 @@
 // (grants.ts).
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { EndpointsContent, Origin } from '#proxy/contract/units.ts';
+import type { EndpointsContent } from '#proxy/contract/units.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
 import { refusal } from './grants.ts';
 import type { Reader } from './graph.ts';
-import { find, type Parsed } from './inputs.ts';
-
-/** Location of a reference, for findings. */
-export interface Place {
-  readonly object: Origin;
-  readonly path: string;
-  /** The object with the reference, if it differs from `object`, which gets the finding: a Filter used by a Pipeline. */
-  readonly from?: Origin;
-}
+import { find, type Parsed, type Place } from './inputs.ts';
 
 export interface ServiceReference {
   readonly name: string;

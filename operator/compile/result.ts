@@ -5,8 +5,6 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { maxLargeUnitBytes, maxUnitBytes } from '#proxy/contract/messages.ts';
 import { unitKinds, type AnyUnit, type Origin } from '#proxy/contract/units.ts';
-import type { ServiceRegistrySpec } from '#operator/resources/registry/service-registry.ts';
-import type { GatewayApiFacts } from './gateway-facts.ts';
 
 /** A unit and the hash of its source objects' specs, independent of the build. */
 export interface CompiledUnit {
@@ -26,10 +24,8 @@ export interface CompileDelta {
   readonly diagnostics: ReadonlyMap<string, readonly Diagnostic[]>;
   /** Objects that have become idle (emit.ts), or are no longer so. Absent if none changed. */
   readonly idle?: ReadonlyMap<string, boolean>;
-  /** Facts that changed, by object key; null = the object is no longer ours. Absent if none changed. */
-  readonly facts?: ReadonlyMap<string, GatewayApiFacts | null>;
-  /** Registries that changed, by object key; null = it cannot be used any more. Absent if none changed. */
-  readonly registries?: ReadonlyMap<string, RegistryAccess | null>;
+  /** Facts (emit.ts) that changed, by object key; null = the object has none any more. Absent if none changed. */
+  readonly facts?: ReadonlyMap<string, object | null>;
   /** With `tenancy: strict`, the claims that changed, by area; null = it has no valid one. Absent if none changed. */
   readonly hostClaims?: ReadonlyMap<string, HostClaim | null>;
 }
@@ -39,17 +35,6 @@ export interface HostClaim {
   readonly object: Origin;
   /** Sorts by age. */
   readonly seniority: string;
-}
-
-/** What the operator needs to connect to a service registry. */
-export interface RegistryAccess {
-  readonly spec: ServiceRegistrySpec;
-  /** The values of `auth` and `tls`, with references resolved. */
-  readonly credentials: Readonly<
-    Partial<Record<'username' | 'password' | 'token' | 'ca' | 'certificate' | 'key', string>>
-  >;
-  /** A tenant says where its endpoints lead, which may not be inside the cluster. */
-  readonly outside: boolean;
 }
 
 /** Whether the unit has an endpoint that gets requests. Pods that are not ready are listed, but get none. */

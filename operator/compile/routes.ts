@@ -12,12 +12,11 @@ import { backendWarnings } from './backend-warnings.ts';
 import { certificateUnits, referredCertificates } from './certificates.ts';
 import { emit, emitOver, type Output, sameOutput, type Source } from './emit.ts';
 import { fleetInput } from './fleet.ts';
-import type { CellKind, Reader } from './graph.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
+import { backendNamed } from './hooks.ts';
 import { hostsOf } from './host-matches.ts';
 import { hostConflicts, ownsAny, precedenceOf } from './hosts.ts';
 import { objects, type Parsed } from './inputs.ts';
-import { meshBackend } from './mesh/ingress.ts';
-import { mqttBackend } from './mqtt-proxy.ts';
 import { attach } from './listeners.ts';
 import {
   type GlobalFilterState,
@@ -28,19 +27,19 @@ import {
   type PipelineState,
   poolPipeline,
 } from './pipelines.ts';
+import { hasErrors } from './references.ts';
 import type { CompiledUnit } from './result.ts';
 import { routeWarnings } from './route-warnings.ts';
 import { reachesSameServers } from './same-servers.ts';
 import { lostHosts } from './tenancy/hosts.ts';
-import { isTooLarge, sizeFinding } from './unit-size.ts';
 import { tenantsFormat, withTenantsFormat } from './tenancy/log-formats.ts';
 import { compileTracing } from './tracing.ts';
-import { hasErrors } from './references.ts';
+import { isTooLarge, sizeFinding } from './unit-size.ts';
 
 /** Key: the HTTPServer's object key. */
 export const serverCell: CellKind<Output> = {
   name: 'server',
-  level: 7,
+  level: levels.servers,
   same: sameOutput,
   compute(key, read, before) {
     const parsed = read.get(objects, key) as Parsed<'HTTPServer'> | null;
@@ -232,11 +231,10 @@ function backendOf(
     const made = poolPipeline(read, path.backendPool, { source, imported, place, path: `${at}.backendPool` });
     return { ...made, pipeline: made.sound ? made.name : null };
   }
-  if (path.meshService !== undefined) {
-    return { ...closed, ...meshBackend(read, path.meshService, { object: source.origin, path: `${at}.meshService` }) };
-  }
-  if (path.mqttProxy !== undefined) {
-    return { ...closed, ...mqttBackend(read, path.mqttProxy, { object: source.origin, path: `${at}.mqttProxy` }) };
+  for (const field of ['meshService', 'mqttProxy'] as const) {
+    const name = path[field];
+    if (name === undefined) continue;
+    return { ...closed, ...backendNamed(read, field, name, { object: source.origin, path: `${at}.${field}` }) };
   }
   const { namespace } = source.origin;
   const state = pipelineState(read, namespace, path.backend);

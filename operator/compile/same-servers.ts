@@ -6,7 +6,7 @@ import { isMapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { PathSpec } from '#operator/resources/http-server.ts';
 import { keepsPath, type KnownFilter, walkFlow } from './flow-walk.ts';
-import type { CellKind, Reader } from './graph.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
 import { find } from './inputs.ts';
 import { pipelineCell } from './pipelines.ts';
 
@@ -22,7 +22,7 @@ interface Way {
 /** Key: `namespace/name` of a Pipeline. */
 const wayCell: CellKind<Way> = {
   name: 'pipeline-way',
-  level: 4,
+  level: levels.holders,
   same: sameValue,
   compute(key, read) {
     const [namespace = '', name = ''] = key.split('/');

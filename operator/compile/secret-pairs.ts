@@ -5,9 +5,10 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/contract/units.ts';
 import { judgeKeyPair } from '#operator/resources/read-certificates.ts';
 import type { SecretSpec } from '#operator/resources/secret.ts';
-import type { Reader } from './graph.ts';
-import { find, type Parsed } from './inputs.ts';
-import type { Place } from './references.ts';
+import { sameOutput, emit, type Output } from './emit.ts';
+import { type Reader, levels, type CellKind } from './graph.ts';
+import { certificateHosts } from './hooks.ts';
+import { find, type Parsed, type Place } from './inputs.ts';
 
 export interface SecretPair extends Pick<CertificateContent, 'certificate' | 'key' | 'notBefore' | 'notAfter'> {
   readonly names: readonly string[];
@@ -49,3 +50,19 @@ export function pairOf({ type, data, stringData }: SecretSpec): SecretPair | { r
     return { fault: `cannot be used: \`${read.part === 'key' ? 'tls.key' : 'tls.crt'}\` ${read.message}` };
   return { ...read, key };
 }
+
+/** The certificate unit of a Secret. Key: `namespace/name`. */
+export const certificateCell: CellKind<Output> = {
+  name: 'secret-certificate',
+  level: levels.servers,
+  same: sameOutput,
+  compute(key, read) {
+    const reading = secretPair(read, key);
+    if ('code' in reading) return { units: [], diagnostics: [] };
+    const { secret, pair } = reading;
+    const names = read.provided(certificateHosts).flatMap((hostsOf) => hostsOf(read, key));
+    const { certificate, key: privateKey, notBefore, notAfter } = pair;
+    const content: CertificateContent = { certificate, key: privateKey, names, notBefore, notAfter };
+    return { units: [emit('certificate', `certificate/${key}/tls`, content, [secret.source])], diagnostics: [] };
+  },
+};

@@ -5,9 +5,9 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { serviceNameLabel } from '#operator/resources/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
 import { portIn, tcpPorts } from './endpoints.ts';
-import type { CellKind, Reader } from './graph.ts';
-import { find, serviceSlices, straySlices } from './inputs.ts';
-import { isRenamed, type NamedService, type Place } from './references.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
+import { find, serviceSlices, straySlices, type Place } from './inputs.ts';
+import { isRenamed, type NamedService } from './references.ts';
 
 type ServicePort = ServiceSpec['ports'][number];
 
@@ -49,7 +49,7 @@ function portTitle({ port, name }: ServicePort): string {
  */
 const lackingCell: CellKind<string> = {
   name: 'service-lacking',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(key, read) {
     const [namespace = '', name = '', number = ''] = key.split('/');

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, type CompilerOptions } from './compile.ts';
+import { compile, type TestOptions } from '#test/support/extensions.ts';
 
 const fleet = { ports: [], defaultCertificate: null, selfMade: false };
-const cluster: CompilerOptions = { portMode: 'fleet', fleet, registriesHome: 'gateway' };
+const cluster: TestOptions = { portMode: 'fleet', fleet, operatorNamespace: 'gateway' };
 
-function warned(url: string, namespace: string, options?: CompilerOptions, ...others: RawObject[]): string[] {
+function warned(url: string, namespace: string, options?: TestOptions, ...others: RawObject[]): string[] {
   const filters = [
     { name: 'login', kind: 'ForwardAuth', url },
     { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url }] }] },

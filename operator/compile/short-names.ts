@@ -5,8 +5,7 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { fleetInput } from './fleet.ts';
 import type { Reader } from './graph.ts';
-import { find } from './inputs.ts';
-import type { Place } from './references.ts';
+import { find, type Place } from './inputs.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 
 /** `from`: the object that states the server. */

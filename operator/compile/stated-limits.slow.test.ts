@@ -3,13 +3,12 @@
 import { expect, it } from 'vitest';
 import { noNginxClass } from '#operator/nginx/options.ts';
 import { snippetLimits } from '#operator/nginx/snippets/parser.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
 import { object, pipeline } from '#test/support/manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
-import { compile } from './compile.ts';
 import { ingressOfFiles } from './ingress/options.ts';
 import { unsendable } from './result.ts';
+import { readDocument, compile } from '#test/support/extensions.ts';
 
 const times = <T>(length: number, make: (index: number) => T): T[] => Array.from({ length }, (_, index) => make(index));
 const snippet = (key: string, count: number, make: (index: number) => string) =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { objectsFromYaml, rawObject } from '#test/support/objects.ts';
-import { createCompiler } from './compile.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const secret = objectsFromYaml(`
 kind: Secret

@@ -2,8 +2,8 @@
 // filter. The schema of the filter says which fields are pools. `takenFromFilter` lists fields that apply to all of them.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { FilterSchema, PoolUse } from '#proxy/contract/filter-schema.ts';
+import type { UpstreamContent } from '#proxy/contract/units.ts';
 import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/primitives/sourced-text.ts';
@@ -13,12 +13,13 @@ import { emit, type Source } from './emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from './graph.ts';
 import { healthOf } from './health-checks.ts';
-import { type Place, type ServiceReference, serviceNamed, spokenOf } from './references.ts';
+import { discovery } from './hooks.ts';
+import type { Place } from './inputs.ts';
+import { policiesOf } from './policies.ts';
+import { type ServiceReference, serviceNamed, spokenOf } from './references.ts';
 import type { CompiledUnit } from './result.ts';
 import { serviceFindings } from './service-findings.ts';
 import { shortNameWarning } from './short-names.ts';
-import { policiesOf } from './policies.ts';
-import { discoveryOf } from './registries/pools.ts';
 import { reachOf } from './tenancy/servers.ts';
 import type { FilterValues } from './values.ts';
 
@@ -161,9 +162,9 @@ function upstreamOf(
       );
     }
   }
-  const discovery = discoveryOf(read, pool, ofService, { ...place, from });
-  found.push(...discovery.found);
-  let { endpoints } = discovery;
+  const discovered = read.provided(discovery)[0]?.(read, pool, ofService, { ...place, from });
+  found.push(...(discovered?.found ?? []));
+  let endpoints = discovered?.endpoints ?? null;
   if (endpoints === null && ofService !== null) {
     read.hold(endpointsCell, ofService);
     endpoints = `endpoints/${ofService}`;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Unit } from '#proxy/contract/units.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
 import { manifest, pipeline } from '#test/support/manifests.ts';
-import { createCompiler } from './compile.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const naming = (name: string) => {
   const body = { valueFrom: { configMapKeyRef: { name: 'texts', key: 'long' } } };

@@ -5,13 +5,13 @@ import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { emit, type Output, sameOutput, type Source } from './emit.ts';
-import type { CellKind, Reader } from './graph.ts';
+import { type CellKind, type Reader, levels } from './graph.ts';
 import { find, namedFiles } from './inputs.ts';
 
 /** Key: `kind/namespace/name/key` of an entry of a Secret or ConfigMap, or the key of a file that is named. */
 export const valueCell: CellKind<Output> = {
   name: 'value',
-  level: 1,
+  level: levels.lookups,
   same: sameOutput,
   compute(key, read) {
     const found = contentOf(read, key);

@@ -20,8 +20,7 @@ import type { Source } from './emit.ts';
 import { compiledPolicy, moduleRefusal } from './filter-code.ts';
 import { refusal } from './grants.ts';
 import type { Reader } from './graph.ts';
-import { find, namedFiles } from './inputs.ts';
-import type { Place } from './references.ts';
+import { find, namedFiles, type Place } from './inputs.ts';
 import { valueCell, valueIn } from './value-units.ts';
 
 interface FoundValue {

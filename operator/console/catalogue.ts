@@ -12,11 +12,10 @@ import {
   type UnitKind,
 } from '#proxy/contract/units.ts';
 import { whyNotOurs, type WhyNotOurs } from '#operator/commands/not-ours.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectRef, RouteRow } from './api.ts';
 import type { ConsoleSource } from './source.ts';
-import type { Rights, Scopes } from './viewer.ts';
+import type { Scopes, ViewRights } from './viewer.ts';
 
 export interface Route {
   readonly row: RouteRow;
@@ -119,8 +118,8 @@ export class Catalogue {
 }
 
 /** Objects with a status, and others, such as Secrets, while they have findings. */
-export function isListable(object: ObjectRef, { compiler }: ConsoleSource['control']): boolean {
-  return hasStatus(object) || compiler.diagnostics().has(keyOf(object));
+export function isListable(object: ObjectRef, { compiler, compiling }: ConsoleSource['control']): boolean {
+  return compiling.kinds.get(object.kind)?.status !== undefined || compiler.diagnostics().has(keyOf(object));
 }
 
 export function objectOf({ origins: [first] }: Pick<Unit, 'origins'>): ObjectRef | null {
@@ -131,16 +130,14 @@ export function objectOf({ origins: [first] }: Pick<Unit, 'origins'>): ObjectRef
  * A unit shows the configuration of its first origin and of further ones, such as a Filter that a Pipeline refers to.
  * Origins without a status only contribute values, such as those of a Secret, which no view shows.
  */
-export function maySee(rights: Rights, { origins }: Pick<Unit, 'origins'>): boolean {
-  return origins.every((origin, index) => (index > 0 && !hasStatus(origin)) || rights.object(origin));
+export function maySee(rights: ViewRights, { origins }: Pick<Unit, 'origins'>): boolean {
+  return origins.every(
+    (origin, index) => (index > 0 && rights.kinds.get(origin.kind)?.status === undefined) || rights.object(origin),
+  );
 }
 
 export function byText(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
-}
-
-function hasStatus({ kind }: ObjectRef): boolean {
-  return resourceKindsByName.get(kind)?.status !== undefined;
 }
 
 function hostText({ kind, value }: HostMatch): string {

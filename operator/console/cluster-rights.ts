@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { httpServerKind } from '#operator/resources/http-server.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import type { ObjectRef } from './api.ts';
 import { consoleLimits } from './limits.ts';
 import type { Rights, Scopes } from './viewer.ts';
@@ -41,12 +41,14 @@ const rulesAnswer = z.object({
 });
 
 export class ClusterRights {
+  private readonly kinds: Kinds;
   private readonly review: Review;
   private readonly proxyNamespace: string;
   private readonly answers = new Map<string, Promise<unknown>>();
   private readonly known = new WeakMap<Scopes, Promise<Rights>>();
 
-  constructor(review: Review, proxyNamespace: string) {
+  constructor(review: Review, proxyNamespace: string, kinds: Kinds) {
+    this.kinds = kinds;
     this.review = review;
     this.proxyNamespace = proxyNamespace;
   }
@@ -61,7 +63,7 @@ export class ClusterRights {
   }
 
   async mayUpdate({ kind, namespace, name }: ObjectRef): Promise<boolean> {
-    const known = resourceKindsByName.get(kind);
+    const known = this.kinds.get(kind);
     if (known === undefined) return false;
     return this.allows({ verb: 'update', group: known.group, resource: known.plural, namespace, name });
   }
@@ -101,7 +103,7 @@ export class ClusterRights {
   }
 
   private async grantOf(kind: string, namespace: string): Promise<Grant> {
-    const known = resourceKindsByName.get(kind);
+    const known = this.kinds.get(kind);
     if (known === undefined && kind !== trafficKey) return [];
     const resource = known === undefined ? traffic : { group: known.group, resource: known.plural };
     if (await this.may(resource, '')) return 'all';

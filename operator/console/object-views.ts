@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { unitReferences, type AnyUnit } from '#proxy/contract/units.ts';
 import { askStates } from '#operator/peers/fleet-states.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
 import { writeYaml } from '#operator/sources/yaml.ts';
@@ -83,7 +83,7 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
       ...(foreign === null ? [] : [{ ...notOurs, message: foreign }]),
     ],
     states,
-    manifest: manifestOf(object),
+    manifest: manifestOf(object, control.compiling.kinds),
     routes: pageOf(catalogue.routes.filter(isOwn), { offset: 0, limit: 100 }, ({ row }) => row),
     flows: pipelines.map((pipeline) => flowOf(context, pipeline, (node) => trafficOf(pipeline.name, node))),
     ...relatedTo(context, ref),
@@ -142,11 +142,11 @@ async function statesOf(
   }));
 }
 
-function manifestOf(object: RawObject): string {
+function manifestOf(object: RawObject, kinds: Kinds): string {
   const { name, namespace } = object;
   // Redaction keeps the shape of the object.
-  const { spec, labels, annotations } = redactedObject(object) as RawObject;
-  const { group = '', version = '', apiKind = object.kind, body } = resourceKindsByName.get(object.kind) ?? {};
+  const { spec, labels, annotations } = redactedObject(object, kinds) as RawObject;
+  const { group = '', version = '', apiKind = object.kind, body } = kinds.get(object.kind) ?? {};
   const stated = Object.entries({ namespace, labels, annotations }).filter(
     ([, value]) => Object.keys(value).length > 0,
   );

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { sha256Hex } from '#proxy/primitives/crypto/digest.ts';
 import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
 import type { Cluster } from '#operator/kubernetes/cluster.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { ClusterRights, type Review } from './cluster-rights.ts';
 import { consoleLimits } from './limits.ts';
 import { Refusal } from './refusal.ts';
@@ -25,13 +26,15 @@ export class TokenSignIn implements SignIn, Disposable {
   readonly method = 'token';
   private readonly client: ApiClient;
   private readonly proxyNamespace: string;
+  private readonly kinds: Kinds;
   private readonly viewers = new LRUCache<string, Caller>({ max: maxViewers, ttl: rememberMs, ttlAutopurge: true });
   private readonly checking = new Map<string, Promise<Caller | null>>();
   // Unknown tokens have their own queue, so that they cannot delay the reviews of known ones.
   private readonly signIns = new Turns(4, consoleLimits.waitingTokens);
   private readonly reviews = new Turns(16, 8 * maxViewers);
 
-  constructor(cluster: Cluster, proxyNamespace: string) {
+  constructor(cluster: Cluster, proxyNamespace: string, kinds: Kinds) {
+    this.kinds = kinds;
     this.proxyNamespace = proxyNamespace;
     // With the operator's client certificate or impersonation headers, the API server would answer for the operator.
     const access: Cluster['access'] = async () => ({
@@ -67,7 +70,7 @@ export class TokenSignIn implements SignIn, Disposable {
       const answer = await this.signIns.run(() => this.ask(token, 'authentication.k8s.io', 'SelfSubjectReview'));
       const review: Review = (kind, spec) =>
         this.reviews.run(() => this.ask(token, 'authorization.k8s.io', kind, spec));
-      const rights = new ClusterRights(review, this.proxyNamespace);
+      const rights = new ClusterRights(review, this.proxyNamespace, this.kinds);
       const viewer: Caller = {
         name: identity.parse(answer).status.userInfo.username,
         rights: (scopes) => rights.of(scopes),

@@ -1,10 +1,10 @@
 import type { Catalogue } from './catalogue.ts';
 import type { ConsoleSource } from './source.ts';
-import type { Rights } from './viewer.ts';
+import type { ViewRights } from './viewer.ts';
 
 /** The input of one view for one viewer. */
 export interface ViewContext extends ConsoleSource {
   readonly catalogue: Catalogue;
-  readonly rights: Rights;
+  readonly rights: ViewRights;
   readonly mode: 'files' | 'cluster';
 }

@@ -1,5 +1,6 @@
 // Who looks at the console, and what they may see. link-sign-in.ts and token-sign-in.ts implement it.
 
+import type { Kinds } from '#operator/resources/kind.ts';
 import type { ObjectRef, SessionInfo } from './api.ts';
 
 export interface Rights {
@@ -41,3 +42,8 @@ export const allRights: Rights = {
   allTraffic: true,
   proxies: true,
 };
+
+/** Rights together with the kinds, which decide whose rights count for a unit. */
+export interface ViewRights extends Rights {
+  readonly kinds: Kinds;
+}

@@ -77,7 +77,12 @@ export class Views implements Disposable {
     if (show === undefined) throw new Refusal(404, `The API has no ${method} ${path.slice(0, 100)}.`);
     const catalogue = this.catalogue();
     const rights = await viewer.rights(catalogue.scopes);
-    const context = { ...this.source, catalogue, rights, mode: this.mode };
+    const context = {
+      ...this.source,
+      catalogue,
+      rights: { ...rights, kinds: this.source.control.compiling.kinds },
+      mode: this.mode,
+    };
     const compute = async (input: unknown): Promise<string> =>
       JSON.stringify(await this.inTurn(viewer.name, () => show(context, input)));
     if (method === 'POST') return compute(body);

@@ -3,27 +3,36 @@
 
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { createCompiler } from '#operator/compile/compile.ts';
-import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
-import { functionsOfFolder, gatewayOf } from '#operator/startup/open-functions.ts';
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { systemClock } from '#proxy/process/clock.ts';
+import { logTo } from '#proxy/process/log.ts';
+import { soleLeadership } from '#operator/kubernetes/leadership.ts';
 import type { SessionAcks } from '#operator/status/acks.ts';
 import { printChanges } from '#operator/status/print.ts';
-import { createStatusTable } from '#operator/status/status.ts';
 import { createStore } from '#operator/store/store.ts';
-import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { logTo } from '#proxy/process/log.ts';
+import { createCompiler, createStatusTable, optionsOf } from '#test/support/extensions.ts';
+import { folderBackend } from './folder.ts';
+import { Functions } from './functions.ts';
 
 const hello = { kind: 'FunctionSpec', namespace: 'default', name: 'hello' };
 const code = (text: string): string => `export default () => new Response('${text}');`;
 
 function folder() {
   const [store, compiler] = [createStore(), createCompiler()];
-  const start = functionsOfFolder({
-    gateway: gatewayOf(ingressOfFiles, ''),
-    compiling: {},
+  const functions = new Functions({
+    compiling: optionsOf(),
+    gateway: { host: '', http: 8080, https: 8443, publicHttps: 8443, private: null },
+    backend: (kit) => folderBackend(store, kit),
+    objectOf: (key) => store.get(key),
+    refresh: (stale) => void statuses.update({ stale }),
+    workers: () => null,
+    published: () => [],
+    stored: () => undefined,
+    leadership: soleLeadership,
+    clock: systemClock,
+    wallClock: () => Date.now(),
     log: logTo(() => undefined),
   });
-  const functions = start(store, (stale) => void statuses.update({ stale }));
   const statuses = createStatusTable(() => 0, undefined, functions);
   store.onChange(() => {
     const objects = store.takeChanges();
@@ -68,7 +77,8 @@ function folder() {
     ack,
     edit: (text: string, more: object = {}) =>
       put(hello, { runtime: 'inline', source: { inline: code(text) }, ...more }),
-    line: () => printChanges(statuses.all).join('').replace('FunctionSpec default/hello: ', ''),
+    line: () =>
+      printChanges(statuses.all, undefined, statuses.summaryOf).join('').replace('FunctionSpec default/hello: ', ''),
     revisions: () => store.list('ControllerRevision').map(({ name }) => Number(name.slice(-5))),
   };
 }

@@ -8,15 +8,14 @@
 import { functionUnitName } from '#proxy/contract/function-unit.ts';
 import { functionKind } from '#operator/resources/function/spec.ts';
 import { conditionTypes, type Condition, type ConditionInput } from '#operator/status/conditions.ts';
-import type { Described, KindStatus } from '#operator/status/status.ts';
-import type { ObjectChange } from '#operator/store/store.ts';
+import type { Described, KindStatus, StatusChange } from '#operator/status/status.ts';
 import { urlsOf, type Gateway } from './addresses.ts';
 import type { Backend, BackendKit, Instances } from './backend.ts';
 import { callFunction } from './cron-call.ts';
 import { CronTriggers, type CronKit } from './cron.ts';
 import { latestReady } from './revisions.ts';
 import { runnerInstances } from './runners.ts';
-import { functionStatus } from './status.ts';
+import { functionStatus, functionSummary } from './status.ts';
 import { FunctionTable, type KnownFunction, type TableOptions } from './table.ts';
 
 export interface FunctionsKit extends TableOptions, Omit<CronKit, 'call' | 'obstacle'> {
@@ -41,12 +40,13 @@ export interface Finding {
 }
 
 export class Functions implements KindStatus, AsyncDisposable {
-  readonly kind = functionKind.kind;
+  readonly kinds = [functionKind.kind];
+  readonly summary = functionSummary;
   readonly cron: CronTriggers;
   private readonly kit: FunctionsKit;
   private readonly table: FunctionTable;
   private readonly backend: Backend;
-  private readonly findings = new Map<string, Finding>();
+  private readonly described = new Map<string, Finding>();
   private readonly stale = new Set<string>();
   private ended = false;
 
@@ -55,8 +55,8 @@ export class Functions implements KindStatus, AsyncDisposable {
     this.table = new FunctionTable(kit);
     this.backend = kit.backend({
       table: this.table,
-      isUp: (key, { name }) => this.findings.get(key)?.instances.get(name)?.isUp === true,
-      proxiesOf: (key) => this.findings.get(key)?.proxies ?? 0,
+      isUp: (key, { name }) => this.described.get(key)?.instances.get(name)?.isUp === true,
+      proxiesOf: (key) => this.described.get(key)?.proxies ?? 0,
       changed: (key) => this.changed(key),
     });
     this.cron = new CronTriggers({
@@ -67,29 +67,29 @@ export class Functions implements KindStatus, AsyncDisposable {
   }
 
   get all(): Iterable<Finding> {
-    return this.findings.values();
+    return this.described.values();
   }
 
-  take(objects: readonly ObjectChange[]): Iterable<string> {
+  take({ objects = [] }: StatusChange): Iterable<string> {
     const affected = this.table.take(objects);
     for (const key of affected) {
       const known = this.table.get(key);
       const spec = known?.spec ?? null;
       this.cron.set(key, known === undefined || spec?.state !== 'running' ? null : { ...known, spec });
       if (known !== undefined) continue;
-      this.findings.delete(key);
+      this.described.delete(key);
       this.backend.reconcile(key);
     }
     return affected;
   }
 
-  describe(key: string, all: ConditionInput): Described | null {
+  describe(key: string, all: ConditionInput, stored: readonly Condition[]): Described | null {
     const known = this.table.get(key);
     if (known === undefined) return null;
     const { namespace, spec, revisions } = known;
     const code = functionUnitName(namespace, '');
     const units = new Map([...all.units].filter(([name]) => !name.startsWith(code)));
-    const input = { ...all, units, previous: this.previousOf(known, all.previous) };
+    const input = { ...all, units, previous: this.previousOf(known, stored) };
     const instances = this.instancesOf(known, all);
     const urls = spec === null ? [] : urlsOf({ ...known, spec }, this.kit.gateway, this.kit.published());
     const refusal = this.backend.refusal(known);
@@ -97,7 +97,7 @@ export class Functions implements KindStatus, AsyncDisposable {
     const { conditions, fields } = functionStatus({ known, input, instances, urls, refusal, mirrored });
     const names = [...units.keys()];
     const proxies = all.acks.sessions.filter(({ holds }) => names.some((name) => holds(name))).length;
-    this.findings.set(key, { known, conditions, instances, proxies });
+    this.described.set(key, { known, conditions, instances, proxies });
     this.backend.reconcile(key);
     return { conditions, fields: spec !== null && instances.size < revisions.length ? null : fields };
   }
@@ -123,7 +123,7 @@ export class Functions implements KindStatus, AsyncDisposable {
   /** A revision that becomes ready changes the route within one generation, so earlier acks no longer count. */
   private previousOf({ key, spec, revisions }: KnownFunction, stored: readonly Condition[]): readonly Condition[] {
     const latest = latestReady(revisions)?.name;
-    const last = this.findings.get(key);
+    const last = this.described.get(key);
     return [
       ...(last !== undefined && latestReady(last.known.revisions)?.name === latest ? last.conditions : []),
       ...(spec?.runtime === 'knative' || this.kit.stored(key)?.['latestReadyRevision'] === latest ? stored : []),
@@ -147,7 +147,7 @@ export class Functions implements KindStatus, AsyncDisposable {
 
   /** A route that is not the function's own leads to someone else, who must not get the call. */
   private obstacle(key: string): string | null {
-    const { known, conditions = [] } = this.findings.get(key) ?? {};
+    const { known, conditions = [] } = this.described.get(key) ?? {};
     const routed = conditions.find(({ type }) => type === conditionTypes.routed);
     if (routed?.status === 'False') return routed.message;
     return latestReady(known?.revisions ?? []) === undefined ? 'No revision is ready yet.' : null;

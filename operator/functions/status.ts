@@ -14,7 +14,8 @@ import {
   type ConditionInput,
   type ConditionType,
 } from '#operator/status/conditions.ts';
-import type { Described } from '#operator/status/status.ts';
+import { conditionsSummary } from '#operator/status/print.ts';
+import type { Described, ObjectStatus } from '#operator/status/status.ts';
 import type { Instances, Problem } from './backend.ts';
 import { currentRevision, latestReady, routedRevisions, trafficOf } from './revisions.ts';
 import type { KnownFunction } from './table.ts';
@@ -139,4 +140,21 @@ function stateOf(spec: FunctionSpec | null, ready: Verdict, hasServed: boolean):
   if (spec?.state === 'stopped') return 'inactive';
   if (ready.status === 'False') return 'failed';
   return hasServed ? 'active' : 'initial';
+}
+
+/** Leaves out the number of instances, or each change of it would be a line. */
+export function functionSummary({ conditions, fields }: ObjectStatus): string | null {
+  const ready = conditions.find(({ type }) => type === conditionTypes.ready);
+  if (ready === undefined) return null;
+  const { url, latestReadyRevision: revision, state } = fields ?? {};
+  if (state === 'inactive') return 'stopped';
+  const own = conditions.filter(({ type }) => type === conditionTypes.accepted || type === conditionTypes.resolvedRefs);
+  const told = [conditionsSummary(own)].filter((text) => text !== '');
+  const at = typeof url === 'string' ? ` at ${url}` : '';
+  if (ready.status === 'True') return [...told, `live${at}, revision ${String(revision)}`].join('; ');
+  if (own.every(({ status }) => status === 'True')) {
+    told.push(`${ready.status === 'False' ? `not ready (${ready.reason})` : 'deploying'}, ${ready.message}`);
+  }
+  if (typeof revision === 'string') told.push(`last ready revision: ${revision}`);
+  return told.join('; ');
 }

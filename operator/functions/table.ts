@@ -1,17 +1,17 @@
 // The functions that this operator serves, each with its revisions. It follows the changes that compile has just taken, not
 // the store, so that what status says about revisions always matches the units that it waits for.
 
-import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { allowedFunction, functionsOfFiles } from '#operator/compile/functions/options.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import { classNameOf, defaultClassName } from '#operator/resources/class-name.ts';
 import { configMapKind } from '#operator/resources/config-map.ts';
 import { podFaults } from '#operator/resources/function/pod-policy.ts';
+import { templateOf } from '#operator/resources/function/read-function.ts';
 import { functionLabel, functionRevisionKind, readyLabel } from '#operator/resources/function/revision.ts';
 import { functionKind, type FunctionSpec } from '#operator/resources/function/spec.ts';
 import type { FunctionTemplate } from '#operator/resources/function/template.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
-import { templateOf } from '#operator/resources/function/read-function.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 
 export interface Revision {
@@ -37,7 +37,7 @@ export interface KnownFunction {
 }
 
 export interface TableOptions {
-  readonly compiling: Partial<Pick<CompilerOptions, 'portMode' | 'className' | 'functions' | 'tenancy'>>;
+  readonly compiling: CompilerOptions;
   readonly objectOf: (key: string) => RawObject | undefined;
 }
 
@@ -102,7 +102,7 @@ export class FunctionTable {
     const { className = defaultClassName, functions = functionsOfFiles, tenancy = 'trusted' } = this.options.compiling;
     if (raw === null || classNameOf(raw.spec) !== className) return void this.entries.delete(key);
     const { namespace, name } = raw;
-    const { value } = allowedFunction(parseObject(raw), functions, tenancy);
+    const { value } = allowedFunction(parseObject(raw, this.options.compiling), functions, tenancy);
     const spec = value?.kind === 'FunctionSpec' ? value.spec : null;
     const source = spec?.source?.configMapRef?.name;
     if (source !== undefined) this.codeSources.set(key, keyOf({ kind: configMapKind.kind, namespace, name: source }));

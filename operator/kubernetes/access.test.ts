@@ -1,14 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { resourceKinds } from '#operator/resources/index.ts';
-import {
-  accessRules,
-  type AccessRule,
-  gatewayApiRules,
-  knativeRules,
-  meshRules,
-  mqttRules,
-  registryRules,
-} from './access.ts';
+import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
+import { meshRules } from '#operator/features/mesh/rbac.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import { accessRules, knativeRules, mqttRules, registryRules } from '#test/support/extensions.ts';
+import type { AccessRule } from './access.ts';
 import { functionRules } from './function-access.ts';
 
 const verbsOn = (group: string, resource: string): string[] =>
@@ -20,7 +15,7 @@ const verbsOn = (group: string, resource: string): string[] =>
 const isWide = ({ scope }: AccessRule): boolean => scope !== 'own';
 
 describe('the rights of the operator', () => {
-  it.each(resourceKinds.map((kind) => [kind.kind, kind] as const))('cover what is read of %s', (_name, kind) => {
+  it.each(kinds.all.map((kind) => [kind.kind, kind] as const))('cover what is read of %s', (_name, kind) => {
     const needed = kind.fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'];
     expect(verbsOn(kind.group, kind.plural)).toEqual(expect.arrayContaining(needed));
   });

@@ -1,15 +1,8 @@
-// All permissions of the operator on the API server, each with its reason. The roles of the chart are generated from this
-// table, and a test removes each permission in turn to see what breaks. Proxies have no permissions.
+// The operator's permissions on the API server, each with its reason. The roles of the chart are generated from these rules
+// and those of the extensions, and a test removes each permission in turn to see what breaks. Proxies have no permissions.
 
-import { shardNames } from '#operator/tenancy/shard.ts';
-import { configMapKind } from '#operator/resources/config-map.ts';
-import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
-import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
-import { podKind } from '#operator/resources/pod.ts';
-import { mqttProxyKind } from '#operator/resources/mqtt-proxy.ts';
-import { serviceRegistryKind } from '#operator/resources/registry/service-registry.ts';
-import { serviceMeshKind } from '#operator/resources/service-mesh.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 
 /**
  * watched: in all watched namespaces · own: in the operator's namespace · cluster: for cluster-scoped objects, which an
@@ -26,41 +19,27 @@ export interface AccessRule {
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
-  readonly feature?:
-    | 'webhook'
-    | 'registries'
-    | 'injection'
-    | 'mesh'
-    | 'mqtt'
-    | 'tenancy'
-    | 'nodes'
-    | 'configMaps'
-    | 'knative'
-    | 'gatewayAPI';
+  readonly feature?: string;
   /** What does not work without the permission. */
   readonly why: string;
 }
 
-/** The rules for functions are in function-access.ts. */
-const readers = resourceKinds.filter(({ feature }) => feature === undefined || feature === 'configMaps').map(readerOf);
-const own = resourceKinds.filter(({ group, feature }) => group === ownGroup && feature === undefined);
-
-export const accessRules: readonly AccessRule[] = [
-  ...readers,
-  {
+/** The rules of the core, followed by those of extensions. Rules without a `feature` are always granted. */
+export function accessRulesOf(kinds: Kinds, added: readonly AccessRule[]): AccessRule[] {
+  const readers = kinds.all.filter(({ feature }) => feature === undefined || feature === 'configMaps').map(readerOf);
+  const own = kinds.all.filter(({ group, feature }) => group === ownGroup && feature === undefined);
+  const status: AccessRule = {
     scope: 'watched',
     group: ownGroup,
     resources: own.map(({ plural }) => `${plural}/status`),
     verbs: ['patch'],
     why: "Easegress's objects get no conditions",
-  },
-  {
-    scope: 'watched',
-    group: 'networking.k8s.io',
-    resources: ['ingresses/status'],
-    verbs: ['patch'],
-    why: 'Ingresses get no address',
-  },
+  };
+  const always = added.filter(({ feature }) => feature === undefined);
+  return [...readers, status, ...always, ...coreRules, ...added.filter(({ feature }) => feature !== undefined)];
+}
+
+const coreRules: readonly AccessRule[] = [
   {
     scope: 'watched',
     group: 'events.k8s.io',
@@ -161,129 +140,19 @@ export const accessRules: readonly AccessRule[] = [
   },
 ];
 
-/** Only granted with `knative.enabled`. */
-export const knativeRules: readonly AccessRule[] = [
-  readerOf(knativeIngressKind),
-  {
-    scope: 'watched',
-    group: knativeIngressKind.group,
-    resources: [`${knativeIngressKind.plural}/status`],
-    verbs: ['patch'],
-    feature: 'knative',
-    why: 'Knative Services never become ready',
-  },
-];
-
-/** Only granted with `gatewayAPI.enabled`. */
-export const gatewayApiRules: readonly AccessRule[] = [
-  ...resourceKinds
-    .filter(({ feature }) => feature === 'gatewayAPI')
-    .flatMap((kind): AccessRule[] => {
-      const reader = readerOf(kind);
-      const why = `objects of the kind ${kind.kind} get no status`;
-      return [reader, { ...reader, resources: [`${kind.plural}/status`], verbs: ['patch'], why }];
-    }),
-  {
-    ...readerOf(configMapKind),
-    feature: 'gatewayAPI',
-    why: 'the CA certificates of Gateways and BackendTLSPolicies are missing',
-  },
-  {
-    scope: 'cluster',
-    group: 'apiextensions.k8s.io',
-    resources: ['customresourcedefinitions'],
-    verbs: ['get'],
-    feature: 'gatewayAPI',
-    why: 'GatewayClasses do not say whether the version of the CRDs is supported',
-  },
-];
-
-/** Only granted with `mesh.enabled`. */
-export const meshRules: readonly AccessRule[] = [
-  readerOf(serviceMeshKind),
-  readerOf(podKind),
-  {
-    scope: 'watched',
-    group: '',
-    resources: ['pods'],
-    verbs: ['get'],
-    feature: 'mesh',
-    why: 'sidecars cannot connect without token reviews',
-  },
-  {
-    scope: 'own',
-    group: '',
-    resources: ['secrets', 'configmaps'],
-    verbs: ['list', 'watch', 'update'],
-    names: ['mesh-ca'],
-    feature: 'mesh',
-    why: 'sidecars get no certificates',
-  },
-  {
-    scope: 'cluster',
-    group: 'admissionregistration.k8s.io',
-    resources: ['mutatingwebhookconfigurations'],
-    verbs: ['list', 'watch', 'patch'],
-    names: ['webhook'],
-    feature: 'injection',
-    why: 'Pods get no sidecars',
-  },
-  {
-    scope: 'watched',
-    group: ownGroup,
-    resources: [`${serviceMeshKind.plural}/status`],
-    verbs: ['patch'],
-    feature: 'mesh',
-    why: 'ServiceMeshes get no conditions',
-  },
-];
-
-/** Only granted with `registries.enabled`. */
-export const registryRules: readonly AccessRule[] = [
-  readerOf(serviceRegistryKind),
-  {
-    scope: 'watched',
-    group: ownGroup,
-    resources: [`${serviceRegistryKind.plural}/status`],
-    verbs: ['patch'],
-    feature: 'registries',
-    why: 'ServiceRegistries get no conditions',
-  },
-];
-
-/** Only granted with `mqtt.enabled`. */
-export const mqttRules: readonly AccessRule[] = [
-  readerOf(mqttProxyKind),
-  {
-    scope: 'watched',
-    group: ownGroup,
-    resources: [`${mqttProxyKind.plural}/status`],
-    verbs: ['patch'],
-    feature: 'mqtt',
-    why: 'MQTTProxies get no conditions',
-  },
-];
-
-/** Only granted with `tenancy: strict`. */
-export const tenancyRules: readonly AccessRule[] = [
-  {
-    scope: 'own',
-    group: '',
-    resources: ['configmaps'],
-    verbs: ['list', 'watch', 'update'],
-    names: shardNames,
-    feature: 'tenancy',
-    why: 'the holders of hosts are not recorded, and an older object can take a host from another namespace',
-  },
-];
-
-function readerOf({ group, plural, scope, fetch, optional, feature }: ResourceKind): AccessRule {
+/** The permission to read a kind. */
+export function readerOf({ group, plural, scope, fetch, optional, feature }: ResourceKind): AccessRule {
   return {
     scope: scope === 'Cluster' ? 'cluster' : 'watched',
     group,
     resources: [plural],
     verbs: fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'],
-    ...(feature === undefined || feature === 'functions' ? {} : { feature }),
+    ...(feature === undefined ? {} : { feature }),
     why: optional ?? `nothing is served, because ${plural} cannot be read`,
   };
+}
+
+/** The permission to write the status of a kind. `why` says what does not work without it. */
+export function statusWriterOf(kind: ResourceKind, why: string): AccessRule {
+  return { ...readerOf(kind), resources: [`${kind.plural}/status`], verbs: ['patch'], why };
 }

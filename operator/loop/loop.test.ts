@@ -43,6 +43,7 @@ function begin(...first: RawObject[]): World {
   const { promise, resolve } = Promise.withResolvers<void>();
   let tell: (events: readonly ObjectEvent[]) => void = () => {};
   const loop = startLoop({
+    isLive: (kind) => kind === 'EndpointSlice',
     source: {
       start(listener) {
         tell = (events) => {

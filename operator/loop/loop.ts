@@ -10,12 +10,9 @@
 import type { Log } from '#proxy/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
-import { hostRecordKind } from '#operator/compile/tenancy/record.ts';
 import { FirstTurn, type Slices } from './first-turn.ts';
 import type { Clock } from '#proxy/process/clock.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { discoveredKind } from '#operator/resources/registry/discovered-service.ts';
 import type { ObjectSource } from '#operator/sources/object-event.ts';
 import type { AckState } from '#operator/status/acks.ts';
 import type { StatusChange } from '#operator/status/status.ts';
@@ -25,6 +22,8 @@ export interface LoopParts {
   readonly source: ObjectSource;
   readonly store: Store;
   readonly compile: (changes: readonly CompileChange[]) => CompileDelta;
+  /** Changes of these kinds skip the hold-off. */
+  readonly isLive: (kind: string) => boolean;
   /** The first compile, which is of everything, in slices. Absent = at once. */
   readonly slices?: Slices;
   readonly publish: (delta: CompileDelta) => void;
@@ -138,7 +137,7 @@ class ReconcileLoop implements Loop {
     for (const change of store.takeChanges()) {
       const key = keyIn(change);
       const kind = key.slice(0, key.indexOf('/'));
-      if (kind === discoveredKind || kind === hostRecordKind || resourceKindsByName.get(kind)?.live === true) {
+      if (this.parts.isLive(kind)) {
         live.push(change);
       } else {
         held = true;

@@ -2,11 +2,11 @@
 // its own proxies, so a purge does not depend on the leader.
 
 import type { Log } from '#proxy/process/log.ts';
+import type { Settings } from '#operator/extension.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import { readyAddresses } from '#operator/kubernetes/live-replicas.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
 import { eventBody, eventKey, eventName, eventsPath, noteOf } from '#operator/status/writing/event-body.ts';
 import type { Store } from '#operator/store/store.ts';
 import {
@@ -22,7 +22,8 @@ import {
 import type { Purges } from './purges.ts';
 
 export interface ClusterPurgesKit {
-  readonly settings: OperatorSettings;
+  readonly settings: Settings;
+  readonly kinds: Kinds;
   readonly client: ApiClient;
   readonly store: Store;
   readonly purges: Purges;
@@ -70,7 +71,7 @@ export function watchPurges(kit: ClusterPurgesKit): () => void {
 async function confirm(
   { object, id }: { readonly object: RawObject; readonly id: string },
   receipt: Receipt,
-  { settings, client, uidOf }: ClusterPurgesKit,
+  { settings, kinds, client, uidOf }: ClusterPurgesKit,
 ): Promise<void> {
   const { className, podAddress: replica, podNamespace, podName, release } = settings;
   const service = { namespace: podNamespace, name: `${release}-operator` };
@@ -79,7 +80,7 @@ async function confirm(
   const replicas = ready.filter((address) => address.includes(':') === replica.includes(':'));
   const full: ReplicaReceipt = { ...receipt, className, replica, replicas };
   const { kind, namespace, name } = object;
-  const { group = '', version = '' } = resourceKindsByName.get(kind) ?? {};
+  const { group = '', version = '' } = kinds.get(kind) ?? {};
   const complete = receipt.failures.length === 0;
   const told = {
     about: { apiVersion: `${group}/${version}`, kind, namespace, name, uid: uidOf(keyOf(object)) },

@@ -10,13 +10,13 @@ import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { durationMs } from '#proxy/primitives/duration.ts';
 import { type Clock, systemClock } from '#proxy/process/clock.ts';
+import type { RegistryAccess } from '#operator/compile/registries/registry.ts';
 import { pause } from '#operator/kubernetes/back-off.ts';
 import {
   type RegistryEndpoint,
   registryEndpoint,
   type ServiceRegistrySpec,
 } from '#operator/resources/registry/service-registry.ts';
-import type { RegistryAccess } from '#operator/compile/result.ts';
 import { RegistryError, TooLargeError } from './registry-error.ts';
 
 export type Credentials = RegistryAccess['credentials'];

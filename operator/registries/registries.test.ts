@@ -4,10 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { logTo } from '#proxy/process/log.ts';
 import { createMetrics } from '#proxy/process/metrics.ts';
-import { type CompilerOptions, createCompiler } from '#operator/compile/compile.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { registryPolicyOf } from '#operator/settings/registries.ts';
-import { createStatusTable } from '#operator/status/status.ts';
 import { createStore } from '#operator/store/store.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { rawObject } from '#test/support/objects.ts';
@@ -16,6 +14,7 @@ import { type FailureReason, RegistryError } from './registry-error.ts';
 import type { Link } from './link.ts';
 import { registerRegistryMetrics } from './metrics.ts';
 import { Registries } from './registries.ts';
+import { createCompiler, type TestOptions, createStatusTable } from '#test/support/extensions.ts';
 
 const registry = (spec = {}, change = {}): RawObject =>
   rawObject('ServiceRegistry', 'r', { type: 'consul', endpoints: ['registry.test:8500'], ...spec }, change);
@@ -25,7 +24,7 @@ const pool = (name: string, fields = {}): RawObject =>
   });
 const at = (...addresses: string[]): Instance[] => addresses.map((address) => ({ id: address, address, port: 80 }));
 
-async function start(objects: readonly RawObject[], listed: Record<string, Instance[]>, options?: CompilerOptions) {
+async function start(objects: readonly RawObject[], listed: Record<string, Instance[]>, options?: TestOptions) {
   const [clock, store, compiler, log] = [new FakeClock(), createStore(), createCompiler(options), logTo(() => {})];
   const sessions: { link: Link; watch: Watch; fail: (error: unknown) => void }[] = [];
   const fault: { reason?: FailureReason } = {};
@@ -318,7 +317,7 @@ describe('a ServiceRegistry', () => {
   });
 
   it('leads into the cluster with strict tenancy only from the namespace of the operator, and by a grant', async () => {
-    const strict = { portMode: 'files', tenancy: 'strict', registriesHome: 'system' } as const;
+    const strict = { portMode: 'files', tenancy: 'strict', operatorNamespace: 'system' } as const;
     const objects = [
       registry(),
       registry({}, { namespace: 'system' }),

@@ -5,7 +5,8 @@
 
 import type { Clock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
-import type { CompileDelta, RegistryAccess } from '#operator/compile/result.ts';
+import { type RegistryAccess, registriesIn } from '#operator/compile/registries/registry.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
 import { discoveredKey } from '#operator/resources/registry/discovered-service.ts';
 import { serviceRegistryKind } from '#operator/resources/registry/service-registry.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
@@ -14,12 +15,12 @@ import type { Described, KindStatus } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
 import { AddressBook, type AddressBookOptions } from './addresses.ts';
 import type { Driver } from './driver.ts';
-import { RegistryError } from './registry-error.ts';
 import { type Drivers, drivers } from './drivers.ts';
 import { Followed } from './followed.ts';
 import type { LinkOptions } from './link.ts';
 import { NamespaceBudget } from './namespace-budget.ts';
-import { describeRegistry, type FurtherCondition, remarksOf } from './status.ts';
+import { RegistryError } from './registry-error.ts';
+import { describeRegistry, type FurtherCondition, remarksOf, registrySummary } from './status.ts';
 import { RegistryWatcher, type Timing } from './watcher.ts';
 
 export type Access = Pick<LinkOptions, 'spec' | 'credentials' | 'allows'>;
@@ -45,7 +46,8 @@ const gatherMs = 20;
 const { kind } = serviceRegistryKind;
 
 export class Registries implements KindStatus, AsyncDisposable {
-  readonly kind = kind;
+  readonly kinds = [kind];
+  readonly summary = registrySummary;
   /** The registries that can be used, by object key. */
   readonly accesses = new Map<string, Access>();
   /** By `namespace/name`. */
@@ -79,8 +81,9 @@ export class Registries implements KindStatus, AsyncDisposable {
     this.stateChanged(key.slice(kind.length + 1));
   }
 
-  compiled({ upserts, removes, registries }: CompileDelta): void {
+  compiled(delta: CompileDelta): void {
     if (this.ended) return;
+    const { upserts, removes } = delta;
     const touched = new Set<string>();
     // Additions come first, so that a service that moves to another unit is never forgotten.
     for (const { unit } of upserts) {
@@ -92,7 +95,7 @@ export class Registries implements KindStatus, AsyncDisposable {
       this.count(name, -1, touched);
       this.lookups.delete(name);
     }
-    for (const [key, access] of registries ?? []) {
+    for (const [key, access] of registriesIn(delta)) {
       const registry = key.slice(kind.length + 1);
       this.connect(registry, access);
       touched.add(registry);
@@ -108,11 +111,7 @@ export class Registries implements KindStatus, AsyncDisposable {
     }
   }
 
-  take(): Iterable<string> {
-    return [];
-  }
-
-  describe(key: string, input: ConditionInput): Described | null {
+  describe(key: string, input: ConditionInput, stored: readonly Condition[]): Described | null {
     const followed = this.followed.get(key.slice(kind.length + 1));
     const further = (this.further.get(key) ?? []).map((each): Condition => {
       return { ...each, observedGeneration: input.generation };
@@ -123,7 +122,7 @@ export class Registries implements KindStatus, AsyncDisposable {
       const dropped = counts.dropped + (followed?.book.dropped ?? 0);
       state = { ...state, message: remarksOf(type, { ...counts, dropped }) };
     }
-    return describeRegistry(input, state, followed?.uses.size ?? 0, further);
+    return describeRegistry({ ...input, previous: stored }, state, followed?.uses.size ?? 0, further);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

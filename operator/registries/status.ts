@@ -8,7 +8,8 @@ import {
   conditionsOf,
   conditionTypes,
 } from '#operator/status/conditions.ts';
-import type { Described } from '#operator/status/status.ts';
+import { conditionsSummary } from '#operator/status/print.ts';
+import type { Described, ObjectStatus } from '#operator/status/status.ts';
 import type { Counts, RegistryState } from './watcher.ts';
 
 export type FurtherCondition = Omit<Condition, 'observedGeneration'>;
@@ -60,4 +61,22 @@ export function listOf(services: readonly string[]): string {
   const named = services.toSorted().slice(0, mostNamed);
   const text = named.map((service) => JSON.stringify(service.slice(0, 255))).join(', ');
   return services.length > mostNamed ? `${text} and further services` : text;
+}
+
+/** Null if nothing is known about the registry itself. */
+export function registrySummary({ conditions, fields }: ObjectStatus): string | null {
+  const ready = conditions.find(({ type }) => type === conditionTypes.ready);
+  if (ready === undefined) return null;
+  const isOwn = ({ type }: Condition): boolean =>
+    type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
+  const state = ready.reason === conditionReasons.unused ? 'not in use' : String(fields?.['state']);
+  const live = ready.message === '' ? 'live' : `live. ${ready.message}`;
+  const told = [
+    conditionsSummary(conditions.filter(isOwn)),
+    ready.status === 'True' ? live : `${state} (${ready.reason}), ${ready.message}`,
+    ...conditions
+      .filter((each) => each !== ready && !isOwn(each) && each.status === 'False')
+      .map(({ type, reason, message }) => `not ${type.toLowerCase()} (${reason}), ${message}`),
+  ];
+  return told.filter((text) => text !== '').join('; ');
 }

@@ -1,6 +1,9 @@
 // The class of an object, which selects its gateway. Several gateways can share a cluster, and each ignores the objects
 // of the others. The class is read even if the object has errors.
 
+import type { ResourceKind, ReadOptions } from './kind.ts';
+import type { RawObject } from './object.ts';
+
 export const defaultClassName = 'easegress';
 
 /** An invalid value counts as the default class, so that its gateway reports the error. */
@@ -9,16 +12,13 @@ export function classNameOf(spec: Readonly<Record<string, unknown>>): string {
   return typeof className === 'string' && className !== '' ? className : defaultClassName;
 }
 
-const kindsWithClass = new Set(['HTTPServer', 'FunctionSpec', 'ServiceRegistry', 'ServiceMesh', 'MQTTProxy']);
-
-export function hasClass(kind: string): boolean {
-  return kindsWithClass.has(kind);
+export function hasClass(kind: ResourceKind | undefined): boolean {
+  return kind !== undefined && 'className' in kind.schema.shape;
 }
 
 /** True for kinds without a class. */
-export function isOfClass(
-  { kind, spec }: { readonly kind: string; readonly spec: Readonly<Record<string, unknown>> },
-  className: string,
-): boolean {
-  return !hasClass(kind) || classNameOf(spec) === className;
+export function isOurs(object: Pick<RawObject, 'kind' | 'spec' | 'annotations'>, options: ReadOptions): boolean {
+  const kind = options.kinds.get(object.kind);
+  if (kind?.isOurs !== undefined) return kind.isOurs(object, options);
+  return !hasClass(kind) || classNameOf(object.spec) === (options.className ?? defaultClassName);
 }

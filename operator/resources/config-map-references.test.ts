@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
+import { configMapReferences, secretReferences } from '#test/support/extensions.ts';
 import type { RawObject } from './object.ts';
-import { configMapReferences } from './config-map-references.ts';
-import { secretReferences } from './secret-references.ts';
 
 const object = (kind: string, spec: RawObject['spec']): RawObject => ({
   kind,

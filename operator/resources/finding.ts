@@ -116,3 +116,8 @@ export function showValue(value: unknown, secret: boolean): string {
 function cut(text: string, most: number): string {
   return text.length > most ? `${text.slice(0, most)}…` : text;
 }
+
+export interface Reading<T> {
+  readonly value: T | null;
+  readonly findings: readonly Finding[];
+}

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findingsOf, itFinds, rawObject } from '#test/support/object-findings.ts';
-import { parseObject } from './parse-object.ts';
+import { parseObject } from '#test/support/extensions.ts';
 
 const rule = (path: Record<string, unknown>) => ({ port: 80, rules: [{ paths: [{ backend: 'p', ...path }] }] });
 const inRule = (fields: Record<string, unknown>) => ({ port: 80, rules: [{ paths: [], ...fields }] });

@@ -1,74 +1,77 @@
-// The lists of object kinds, for sources, CRDs, RBAC and reference pages. No other file enumerates kinds.
+// The kinds of the core, and the table that joins them with those of the extensions.
 
+import type { Mapping } from '#proxy/primitives/mapping.ts';
+import { sourcesIn } from '#proxy/primitives/sourced-text.ts';
 import { configMapKind } from './config-map.ts';
 import { endpointSliceKind } from './endpoint-slice.ts';
 import { filterKind } from './filter.ts';
-import { functionRevisionKind } from './function/revision.ts';
-import { functionKind } from './function/spec.ts';
-import { backendTlsPolicyKind } from './gateway/backend-tls-policy.ts';
-import { gatewayClassKind } from './gateway/gateway-class.ts';
-import { gatewayKind } from './gateway/gateway.ts';
-import { listenerSetKind } from './gateway/listener-set.ts';
-import { grpcRouteKind, httpRouteKind } from './gateway/routes.ts';
+import type { Reading, FieldPath } from './finding.ts';
 import { globalFilterKind } from './global-filter.ts';
 import { httpServerKind } from './http-server.ts';
-import { ingressClassKind } from './ingress/class.ts';
-import { ingressKind } from './ingress/ingress.ts';
-import type { ResourceKind } from './kind.ts';
-import { knativeIngressKind } from './knative-ingress.ts';
-import { mqttProxyKind } from './mqtt-proxy.ts';
+import type { DocumentReader, Kinds, ResourceKind } from './kind.ts';
+import { namedByGlobalFilter, namedByPipeline, namedByServer } from './named-objects.ts';
 import { namespaceKind } from './namespace.ts';
 import { pipelineKind } from './pipeline.ts';
-import { podKind } from './pod.ts';
+import { readHttpServer } from './read-http-server.ts';
+import { readFilterObject, readGlobalFilter, readPipeline } from './read-pipeline.ts';
 import { referenceGrantKind } from './reference-grant.ts';
-import { serviceRegistryKind } from './registry/service-registry.ts';
+import { certificateReferences, configMapsIn, entries, filterSources } from './references.ts';
+import { readBounded } from './regexp-bounds.ts';
 import { secretKind } from './secret.ts';
-import { serviceMeshKind } from './service-mesh.ts';
 import { serviceKind } from './service.ts';
-
-/** Kinds whose objects are compiled. */
-export const resourceKinds: readonly ResourceKind[] = [
-  httpServerKind,
-  pipelineKind,
-  filterKind,
-  globalFilterKind,
-  functionKind,
-  serviceMeshKind,
-  serviceRegistryKind,
-  mqttProxyKind,
-  serviceKind,
-  endpointSliceKind,
-  ingressKind,
-  ingressClassKind,
-  knativeIngressKind,
-  gatewayClassKind,
-  gatewayKind,
-  listenerSetKind,
-  httpRouteKind,
-  grpcRouteKind,
-  backendTlsPolicyKind,
-  secretKind,
-  configMapKind,
-  referenceGrantKind,
-  functionRevisionKind,
-  namespaceKind,
-  podKind,
-];
+import { tracingSchema } from './tracing.ts';
 
 export const ownGroup = 'easegress.megaease.com';
 
-/** By kind. */
-export const resourceKindsByName: ReadonlyMap<string, ResourceKind> = new Map(
-  resourceKinds.map((kind) => [kind.kind, kind]),
-);
+const ownKinds: readonly ResourceKind[] = [
+  {
+    ...httpServerKind,
+    read: ({ spec }, { portMode }) => readHttpServer(spec, portMode === 'fleet'),
+    references: (object) => [
+      ...certificateReferences(object),
+      ...configMapsIn(object.spec['tracing'], object.namespace),
+    ],
+    sources: (spec) => sourcesIn(tracingSchema, spec['tracing']),
+    namedObjects: namedByServer,
+    explain: {
+      hosts: (spec) =>
+        entries(spec['rules']).flatMap((rule) => [rule['host'], ...entries(rule['hosts']).map(({ value }) => value)]),
+    },
+  },
+  { ...withFilters(pipelineKind, readPipeline), namedObjects: namedByPipeline },
+  withFilters(filterKind, readFilterObject),
+  { ...withFilters(globalFilterKind, readGlobalFilter), namedObjects: namedByGlobalFilter },
+];
 
-/** The kind as it is written in objects and in references to them. */
-export function apiKindOf(kind: string): string {
-  return resourceKindsByName.get(kind)?.apiKind ?? kind;
+function withFilters(kind: ResourceKind, read: (spec: Mapping, at: FieldPath) => Reading<unknown>): ResourceKind {
+  return {
+    ...kind,
+    read: ({ spec }) => readBounded(spec, () => read(spec, ['spec'])),
+    references: ({ spec, namespace }) => configMapsIn(spec, namespace),
+    sources: (spec) => filterSources(kind.kind, spec),
+  };
 }
 
-/** The kind of an object that states these two fields. Only kinds that share their name are told apart by the group. */
-export function kindStated(kind: string, apiVersion: unknown): ResourceKind | undefined {
+/** The order of `all` is that of messages, reference pages and the roles of the chart. */
+export function kindTable(added: readonly ResourceKind[], documentReaders: readonly DocumentReader[]): Kinds {
+  const all = [
+    ...ownKinds,
+    ...added.filter(({ group }) => group === ownGroup),
+    serviceKind,
+    endpointSliceKind,
+    ...added.filter(({ group }) => group !== ownGroup),
+    secretKind,
+    configMapKind,
+    referenceGrantKind,
+    namespaceKind,
+  ];
+  const byName = new Map<string, ResourceKind>(all.map((kind) => [kind.kind, kind]));
+  if (byName.size < all.length) throw new TypeError('two extensions add the same kind');
+  return { all, documentReaders, get: (kind) => byName.get(kind) };
+}
+
+/** The kind of an object that states these two fields. The group only matters for kinds that share a name. */
+export function kindStated(kinds: Kinds, kind: string, apiVersion: unknown): ResourceKind | undefined {
   const [group] = String(apiVersion).split('/');
-  return resourceKinds.find((each) => each.apiKind === kind && each.group === group) ?? resourceKindsByName.get(kind);
+  return kinds.all.find((each) => each.apiKind === kind && each.group === group) ?? kinds.get(kind);
 }

@@ -1,6 +1,13 @@
-// Descriptor of an object kind: names, schema and columns. index.ts lists all kinds.
+// Describes a kind of object: its names and schema, and how its objects are read. index.ts builds the table of all kinds.
+// The functions here are pure and take unvalidated objects.
 
 import type { z } from 'zod';
+import type { Mapping } from '#proxy/primitives/mapping.ts';
+import type { SourceUse } from '#proxy/primitives/sourced-text.ts';
+import type { DocumentReading } from './document-reading.ts';
+import type { Reading } from './finding.ts';
+import type { NamedObject } from './named-objects.ts';
+import type { RawObject } from './object.ts';
 
 export interface ResourceKind {
   readonly kind: string;
@@ -30,17 +37,14 @@ export interface ResourceKind {
   readonly annotations?: 'unused';
   /** Changes only affect live units, so they are applied without waiting for others. */
   readonly live?: true;
-  /**
-   * What the operator writes to the status: conditions, conditions per class, the addresses of an Ingress, or what
-   * Knative or the Gateway API expects. Absent if it does not write the status.
-   */
-  readonly status?: 'conditions' | 'classes' | 'addresses' | 'knative' | 'gateway';
+  /** What the operator writes: conditions, conditions per class, or what the kind's own writer decides. Absent = nothing. */
+  readonly status?: 'conditions' | 'classes' | 'custom';
   /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
   readonly statusSchema?: z.ZodObject;
   /** The CRD does not list the fields of filters, as that of Filter does. Compile and the webhook still check them. */
   readonly filterFields?: 'open';
-  /** In a cluster, only read if this feature is enabled. `functions`: only in the namespaces that run functions. */
-  readonly feature?: 'mesh' | 'mqtt' | 'registries' | 'configMaps' | 'functions' | 'knative' | 'gatewayAPI';
+  /** The feature of the chart that grants the permission to read it. Absent = always granted. */
+  readonly feature?: string;
   readonly description: string;
   readonly schema: z.ZodObject;
   /** Translates the fields that have another type in Easegress's own form. */
@@ -50,4 +54,71 @@ export interface ResourceKind {
     readonly type: 'string' | 'integer' | 'date';
     readonly jsonPath: string;
   }[];
+
+  /** In a cluster: whether the kind is read, or the only namespaces in which it is. Default: true. */
+  readonly enabled?: (options: ReadOptions) => boolean | readonly string[];
+  /** Commands list it even if it is not `enabled`. */
+  readonly alwaysListed?: true;
+  /** While the kind is enabled, the ConfigMaps that it refers to and the labels of namespaces are read too. */
+  readonly needs?: readonly ('ConfigMap' | 'Namespace')[];
+  /** Objects of other gateways get no findings. Default: by `spec.className`, if the schema has it. */
+  readonly isOurs?: (object: Pick<RawObject, 'spec' | 'annotations'>, options: ReadOptions) => boolean;
+  /** Validates an object. Default: by the schema. */
+  readonly read?: (object: RawObject, options: ReadOptions) => Reading<unknown>;
+  /** The annotations that compile uses. Default: none. */
+  readonly usedAnnotations?: (all: RawObject['annotations']) => RawObject['annotations'];
+  /** Keys of the Secrets and ConfigMaps to fetch, besides the Secrets in `sources`. */
+  readonly references?: (object: RawObject, options: ReadOptions) => readonly string[];
+  /** Fields whose value comes from a Secret, a ConfigMap or a file. */
+  readonly sources?: (spec: Mapping) => readonly SourceUse[];
+  /** Objects that the webhook warns about if they do not exist. */
+  readonly namedObjects?: (spec: Mapping) => Iterable<NamedObject>;
+  /** Set if the webhook reviews the kind although other controllers serve it too. It then never denies an object. */
+  readonly shared?: SharedKind;
+  readonly explain?: KindExplanation;
 }
+
+export interface SharedKind {
+  /** An edit that changes this value hands the object to another controller. */
+  classOf(object: RawObject): string;
+  isOurs(object: Pick<RawObject, 'spec' | 'annotations'>, find: FindObject, options: ReadOptions): boolean;
+  /** The objects without which this one would not be compiled. */
+  context(object: RawObject, find: FindObject): readonly RawObject[];
+  /** Adapts the text of a warning to the object. */
+  warning(text: string, object: RawObject, options: ReadOptions): string;
+}
+
+export type FindObject = (key: string) => RawObject | undefined;
+
+/** For `easegress explain`, `easegress status` and the console. */
+export interface KindExplanation {
+  /** The hosts that an object states. Entries that are not strings are ignored. */
+  readonly hosts?: (spec: Mapping) => readonly unknown[];
+  /** Why an object is left to another gateway. The result is null if it is ours, or if a finding gives the reason. */
+  readonly whyNotOurs?: (all: readonly RawObject[], options: ReadOptions) => (object: RawObject) => string | null;
+  /** The ports that clients use, by the port on the proxies, where the two differ. */
+  readonly publicPorts?: (services: readonly RawObject[], options: ReadOptions) => Iterable<[number, number]>;
+}
+
+/** What reading an object depends on. Each extension declares a field for its own options. */
+export interface ReadOptions {
+  readonly kinds: Kinds;
+  /** Where ports get their settings. A fleet also has a default certificate, so servers do not need their own. */
+  readonly portMode: 'files' | 'fleet';
+  /** Objects of other classes are ignored. */
+  readonly className?: string;
+  /** The watched namespaces of a cluster. Absent or empty = all. */
+  readonly namespaces?: readonly string[];
+  /** Whether a cluster's ConfigMaps are read for all kinds that refer to them. */
+  readonly configMaps?: boolean;
+}
+
+/** The table of kinds. */
+export interface Kinds {
+  readonly all: readonly ResourceKind[];
+  readonly documentReaders: readonly DocumentReader[];
+  get(kind: string): ResourceKind | undefined;
+}
+
+/** Reads a document that is not a manifest of a known kind. Returns null to leave it to the next reader. */
+export type DocumentReader = (document: Mapping, location: string, kinds: Kinds) => DocumentReading | null;

@@ -54,7 +54,7 @@ export const knativeIngressKind = {
   singular: 'ingress',
   shortNames: ['kingress', 'king'],
   body: 'spec',
-  status: 'knative',
+  status: 'custom',
   feature: 'knative',
   optional: 'Knative Services are not served',
   description: 'The kind `Ingress` of Knative Serving: the routes of a Knative Service or DomainMapping.',

@@ -1,17 +1,17 @@
-import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { shapeOf } from '#proxy/primitives/shape.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import { parseObject } from '#test/support/extensions.ts';
 import { rawObject } from '#test/support/object-findings.ts';
+import { fc } from '#test/support/property.ts';
 import type { HttpServerSpec } from './http-server.ts';
-import { resourceKinds } from './index.ts';
-import { parseObject } from './parse-object.ts';
 
 const anything = fc.jsonValue({ maxDepth: 3 }) as fc.Arbitrary<unknown>;
-const kinds = resourceKinds.map((kind) => kind.kind);
+const names = kinds.all.map((kind) => kind.kind);
 
 /** Specs that have the right names and wrong contents, which get further than noise does. */
-function namedFields(schema: (typeof resourceKinds)[number]['schema']): fc.Arbitrary<Record<string, unknown>> {
+function namedFields(schema: (typeof kinds.all)[number]['schema']): fc.Arbitrary<Record<string, unknown>> {
   const shape = shapeOf(schema);
   const names = shape.type === 'object' ? Object.keys(shape.fields) : [];
   return fc.dictionary(names.length === 0 ? fc.string() : fc.constantFrom(...names), anything);
@@ -19,12 +19,9 @@ function namedFields(schema: (typeof resourceKinds)[number]['schema']): fc.Arbit
 
 describe('parseObject', () => {
   it('never throws, and says something wherever it gives no value', () => {
-    const spec = fc.oneof(
-      fc.dictionary(fc.string(), anything),
-      ...resourceKinds.map((kind) => namedFields(kind.schema)),
-    );
+    const spec = fc.oneof(fc.dictionary(fc.string(), anything), ...kinds.all.map((kind) => namedFields(kind.schema)));
     fc.assert(
-      fc.property(fc.constantFrom(...kinds), spec, (kind, fields) => {
+      fc.property(fc.constantFrom(...names), spec, (kind, fields) => {
         const { value, diagnostics } = parseObject(rawObject(kind, fields));
         if (value === null) expect(diagnostics.some(({ severity }) => severity === 'error')).toBe(true);
         for (const { message, path } of diagnostics) {
@@ -61,7 +58,7 @@ describe('parseObject', () => {
 
   it('gives the same for the same, whatever it read in between', () => {
     fc.assert(
-      fc.property(fc.constantFrom(...kinds), namedFields(resourceKinds[0]?.schema as never), (kind, fields) => {
+      fc.property(fc.constantFrom(...names), namedFields(kinds.all[0]?.schema as never), (kind, fields) => {
         const first = parseObject(rawObject(kind, fields));
         parseObject(rawObject('HTTPServer', { port: 5, ipFliter: 1 }));
         expect(parseObject(rawObject(kind, fields))).toEqual(first);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { kinds } from '#operator/startup/extensions.ts';
+import { parseObject } from '#test/support/extensions.ts';
 import { findingsOf, rawObject } from '#test/support/object-findings.ts';
-import { resourceKinds } from './index.ts';
-import { parseObject } from './parse-object.ts';
 
 const pipeline = (filter: Record<string, unknown>, rest: Record<string, unknown> = {}) => ({
   filters: [{ name: 'f', ...filter }],
@@ -101,7 +101,7 @@ describe('an object of invented fields', () => {
 });
 
 describe('the list of kinds', () => {
-  it.each(resourceKinds.map((kind) => kind.kind))('has a reader for %s', (kind) => {
+  it.each(kinds.all.map((kind) => kind.kind))('has a reader for %s', (kind) => {
     expect(() => parseObject(rawObject(kind, {}))).not.toThrow();
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { findingsOf, itFinds, rawObject } from '#test/support/object-findings.ts';
-import { parseObject } from './parse-object.ts';
+import { parseObject } from '#test/support/extensions.ts';
 
 const server = { url: 'http://127.0.0.1:9001' };
 const pipeline = (filter: Record<string, unknown>, rest: Record<string, unknown> = {}) => ({

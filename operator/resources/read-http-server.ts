@@ -18,7 +18,7 @@
 import { addAll } from '#proxy/primitives/add-all.ts';
 import { accessLogFindings } from './access-log.ts';
 import { closedRules, rulesFault } from './closed-rules.ts';
-import { isError, type FieldPath, type Finding } from './finding.ts';
+import { isError, type FieldPath, type Finding, type Reading } from './finding.ts';
 import {
   httpServerSchema,
   type HttpServerFields,
@@ -30,7 +30,6 @@ import { refusals, type Refusals } from './http-server-places.ts';
 import { readCertificates, type CertificateReading } from './read-certificates.ts';
 import { addressFindings } from './listen-address.ts';
 import { patternInServer } from './literal-pattern.ts';
-import type { Reading } from './read-pipeline.ts';
 import { regexpFault } from './regexp-bounds.ts';
 import { below, checkPaths, readServerFields, soundRule } from './read-rules.ts';
 

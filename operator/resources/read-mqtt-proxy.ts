@@ -1,12 +1,11 @@
 // Reads an MQTTProxy. Any error makes it unusable, except an invalid certificate: as for an HTTPServer, proxies then keep
 // the previous one.
 
-import { isError, type Finding } from './finding.ts';
+import { isError, type Finding, type Reading } from './finding.ts';
 import { addressFindings } from './listen-address.ts';
 import { mqttProxySchema, type MqttProxyFields, type MqttProxySpec } from './mqtt-proxy.ts';
 import { type CertificateReading, readCertificates } from './read-certificates.ts';
 import { readFields } from './read-fields.ts';
-import type { Reading } from './read-pipeline.ts';
 
 export function readMqttProxy(raw: Readonly<Record<string, unknown>>): Reading<MqttProxySpec> {
   const { value: fields, findings: first } = readFields(mqttProxySchema, raw, { at: ['spec'] });

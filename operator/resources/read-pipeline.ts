@@ -3,15 +3,10 @@
 
 import { filterSchema, type FilterSpec } from './filter.ts';
 import { readFilter } from './filter-entry.ts';
-import { isError, type FieldPath, type Finding } from './finding.ts';
+import { isError, type FieldPath, type Finding, type Reading } from './finding.ts';
 import { globalFilterSchema, type GlobalFilterSpec } from './global-filter.ts';
 import { pipelineSchema, type FilterEntry, type PipelineSpec } from './pipeline.ts';
 import { readFields } from './read-fields.ts';
-
-export interface Reading<T> {
-  readonly value: T | null;
-  readonly findings: readonly Finding[];
-}
 
 export function readPipeline(raw: unknown, at: FieldPath): Reading<PipelineSpec> {
   const { value, cleaned, findings } = readFields(pipelineSchema, raw, { at });

@@ -1,10 +1,9 @@
 // Reads a ServiceMesh. Any error refuses the whole object, because a part of it could admit more callers than intended.
 
 import { checkPool, poolSchema, rateLimiterSchema } from '#proxy/filters/schemas.ts';
-import { type FieldPath, type Finding, isError, splitPath } from './finding.ts';
+import { type FieldPath, type Finding, isError, splitPath, type Reading } from './finding.ts';
 import { isIgnoredField } from './inspect.ts';
 import { readFields } from './read-fields.ts';
-import type { Reading } from './read-pipeline.ts';
 import { type MeshCanary, type MeshService, serviceMeshSchema, type ServiceMeshSpec } from './service-mesh.ts';
 
 export function readServiceMesh(raw: unknown): Reading<ServiceMeshSpec> {

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { pipelineUnit, upstreamUnit } from '#test/support/units.ts';
 import { showValue } from './finding.ts';
 import type { RawObject } from './object.ts';
-import { parseObject } from './parse-object.ts';
-import { redactedObject, redactedUnit } from './redacted.ts';
+import { redactedUnit } from './redacted.ts';
+import { parseObject, redactedObject } from '#test/support/extensions.ts';
 
 const canary = 'canary-of-a-secret';
 

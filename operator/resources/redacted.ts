@@ -2,17 +2,17 @@
 // are found by their `kind`, anywhere in an object. Unknown kinds and fields are hidden as well, because they could be
 // misspelt secrets.
 
+import type { z } from 'zod';
 import { unitKinds, type AnyUnit } from '#proxy/contract/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import type { z } from 'zod';
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import { redact, redactedText, shownHash, withoutSecrets } from '#proxy/primitives/redact.ts';
 import { shapeOf } from '#proxy/primitives/shape.ts';
-import { resourceKindsByName } from './index.ts';
+import type { Kinds } from './kind.ts';
 import type { RawObject } from './object.ts';
 
-export function redactedObject(object: RawObject): unknown {
-  const kind = resourceKindsByName.get(object.kind);
+export function redactedObject(object: RawObject, kinds: Kinds): unknown {
+  const kind = kinds.get(object.kind);
   // Annotations can contain the whole spec (kubectl.kubernetes.io/last-applied-configuration).
   const annotations = Object.fromEntries(Object.keys(object.annotations).map((key) => [key, redactedText]));
   if (kind === undefined) return { ...object, spec: redactedText, annotations };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { rawObject } from '#test/support/objects.ts';
-import { parseObject } from './parse-object.ts';
 import { readHttpServer } from './read-http-server.ts';
 import { regexpFault } from './regexp-bounds.ts';
+import { parseObject } from '#test/support/extensions.ts';
 
 function many<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i));

@@ -4,7 +4,7 @@
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
 import { writtenOut } from '#proxy/primitives/regexp.ts';
-import type { Finding } from './finding.ts';
+import type { Finding, Reading } from './finding.ts';
 
 export const regexpBounds = { count: 1000, size: 50_000 };
 
@@ -38,4 +38,10 @@ function add(value: unknown, sum: { count: number; size: number }): void {
       sum.size += writtenOut(member);
     }
   }
+}
+
+/** Skips `read` if the regular expressions in `spec` exceed their bounds. */
+export function readBounded(spec: unknown, read: () => Reading<unknown>): Reading<unknown> {
+  const fault = regexpFault(spec);
+  return fault === null ? read() : { value: null, findings: [fault] };
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { RawObject } from './object.ts';
 import { unlikeEasegress } from './unlike-easegress.ts';
+import { optionsOf } from '#test/support/extensions.ts';
 
 const filter = (kind: string, fields: object) => ({ filters: [{ name: 'a', kind, ...fields }] });
 const server = (fields: object) => ({ port: 80, ...fields });
@@ -21,7 +22,7 @@ function differences(kind: string, spec: Readonly<Record<string, unknown>>, impo
     spec,
     imported,
   };
-  return unlikeEasegress(raw).map(({ path, message }) => `${path}: ${message}`);
+  return unlikeEasegress(raw, optionsOf()).map(({ path, message }) => `${path}: ${message}`);
 }
 
 it.each([

@@ -4,6 +4,7 @@
 import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { type FieldPath, formatPath, splitPath } from './finding.ts';
 import type { HttpServerSpec } from './http-server.ts';
+import type { ReadOptions } from './kind.ts';
 import type { RawObject } from './object.ts';
 import { parseObject } from './parse-object.ts';
 import type { PipelineSpec } from './pipeline.ts';
@@ -15,9 +16,9 @@ export interface Difference {
   readonly message: string;
 }
 
-export function unlikeEasegress(raw: RawObject): readonly Difference[] {
+export function unlikeEasegress(raw: RawObject, options: ReadOptions): readonly Difference[] {
   if (!raw.imported) return [];
-  const { value } = parseObject(raw);
+  const { value } = parseObject(raw, options);
   if (value?.kind === 'HTTPServer') return ofServer(value.spec);
   if (value?.kind === 'Pipeline') return ofPipeline(value.spec, ['spec']);
   if (value?.kind !== 'GlobalFilter') return [];

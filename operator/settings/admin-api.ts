@@ -1,6 +1,7 @@
 // The flag of Easegress's admin API, for `easegress operator` and `easegress run`.
 
 import { isLoopback } from '#operator/console/local-guard.ts';
+import type { FlagFault } from '#operator/extension.ts';
 import { optionalAddress, type Address } from './optional-address.ts';
 
 export const adminApiFields = {
@@ -17,7 +18,7 @@ export const adminApiFields = {
 export function adminApiFault(settings: {
   readonly kubernetes: boolean;
   readonly apiAddr: Address | null;
-}): { path: string[]; message: string } | null {
+}): FlagFault | null {
   if (!settings.kubernetes || settings.apiAddr === null) return null;
   return { path: ['apiAddr'], message: 'together with --files only; in a cluster, use kubectl' };
 }

@@ -23,6 +23,7 @@ describe('what compile is told', () => {
     const settings = { ...readOperatorSettings(['--kubernetes'], {}), defaultCertificate: secret ?? '' };
     if (flags[0] === '--fleet-ports') settings.fleetPorts = settings.fleetPorts.filter(({ https }) => !https);
     const made = compilerOptionsOf(settings);
+    expect(made.defaultCertificate).toBe(secret ?? undefined);
     expect(made).toMatchObject({ portMode: 'fleet', fleet: { selfMade: false, defaultCertificate: secret } });
   });
 });

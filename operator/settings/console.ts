@@ -1,7 +1,7 @@
 // The flag of the web console, for `easegress operator` and `easegress run`.
 
-import { z } from 'zod';
 import { isLoopback } from '#operator/console/local-guard.ts';
+import type { FlagFault } from '#operator/extension.ts';
 import { optionalAddress, type Address } from './optional-address.ts';
 
 export const consoleFields = {
@@ -14,12 +14,7 @@ export const consoleFields = {
 export function consoleFault(settings: {
   readonly kubernetes?: boolean;
   readonly console: Address | null;
-}): { path: string[]; message: string } | null {
+}): FlagFault | null {
   if (settings.kubernetes === true || settings.console === null || isLoopback(settings.console.host)) return null;
   return { path: ['console'], message: 'a loopback address such as 127.0.0.1:9092; others need --kubernetes' };
 }
-
-export const consoleSettingsSchema = z.strictObject(consoleFields).superRefine((settings, context) => {
-  const fault = consoleFault(settings);
-  if (fault !== null) context.addIssue({ code: 'custom', ...fault });
-});

@@ -1,9 +1,10 @@
 // Where functions may run in a cluster, and in which ways.
 
 import { z } from 'zod';
+import { type FunctionOptions, functionsOfFiles } from '#operator/compile/functions/options.ts';
+import type { FlagFault, Settings } from '#operator/extension.ts';
 
 const runtimes = ['inline', 'container', 'knative'] as const;
-type Runtime = (typeof runtimes)[number];
 
 const list = z.string().transform((text) => [...new Set(text.split(',').filter((name) => name !== ''))]);
 const names = (pattern: RegExp, expected: string) =>
@@ -27,34 +28,22 @@ export const functionFields = {
     .describe('name or address of the proxies, at which cron triggers call functions; default: cron calls fail'),
 };
 
-interface FunctionSettings {
-  readonly kubernetes: boolean;
-  readonly functionNamespaces: readonly string[];
-  readonly functionRuntimes: readonly Runtime[];
-  readonly functionServiceAccounts: readonly string[];
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof functionFields>> {}
 }
 
-export interface AllowedFunctions {
-  readonly namespaces: readonly string[] | 'all';
-  readonly runtimes: readonly Runtime[];
-  readonly serviceAccounts: readonly string[];
-}
-
-/** A folder can have inline functions in any namespace. */
-const folderFunctions: AllowedFunctions = { namespaces: 'all', runtimes: ['inline'], serviceAccounts: [] };
-
-export function functionOptionsOf(settings: FunctionSettings): AllowedFunctions {
-  if (!settings.kubernetes) return folderFunctions;
+export function functionOptionsOf(settings: Settings): FunctionOptions {
+  const home = { release: settings.release, homeNamespace: settings.podNamespace || 'default' };
+  if (!settings.kubernetes) return { ...functionsOfFiles, ...home };
   return {
     namespaces: settings.functionNamespaces,
     runtimes: settings.functionRuntimes,
     serviceAccounts: settings.functionServiceAccounts,
+    ...home,
   };
 }
 
-export function functionsFault(
-  settings: FunctionSettings & { readonly namespace: readonly string[] },
-): { path: string[]; message: string } | null {
+export function functionsFault(settings: Settings): FlagFault | null {
   const { kubernetes, namespace: watched, functionNamespaces } = settings;
   const path = ['functionNamespaces'];
   if (!kubernetes && functionNamespaces.length > 0) return { path, message: 'together with --kubernetes only' };

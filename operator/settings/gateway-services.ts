@@ -1,23 +1,34 @@
-// The operator's flag for Gateways with addresses of their own.
+// The operator's flags for the Gateway API.
 
-import { serviceOptionsSchema, type ServiceOptions } from '#operator/gateways/options.ts';
+import { z } from 'zod';
+import { offFlag } from '#proxy/process/flags.ts';
+import type { GatewayOptions } from '#operator/compile/gateway/options.ts';
+import type { FlagFault, Settings } from '#operator/extension.ts';
+import { serviceOptionsSchema } from '#operator/gateways/options.ts';
+import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { jsonField } from './json-field.ts';
 
-export const gatewayServiceFields = {
+export const gatewayFolderFields = {
+  easegressGatewayClasses: offFlag.describe(
+    `in a cluster, also serve the GatewayClasses of ${easegressGatewayController}`,
+  ),
+};
+
+export const gatewayFields = {
+  gatewayApi: offFlag.describe(
+    "read the cluster's Gateways, routes and BackendTLSPolicies; those in files are always read",
+  ),
   gatewayServices: jsonField(serviceOptionsSchema, '{"fleets":{"default":{"selector":{"app":"proxy"}}}}').describe(
     'how to create a Service for each Gateway of a separate class, as JSON; default: none is created',
   ),
 };
 
-interface GatewayServiceSettings {
-  readonly kubernetes: boolean;
-  readonly namespace: readonly string[];
-  readonly podNamespace: string;
-  readonly gatewayServices: ServiceOptions | null;
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof gatewayFolderFields & typeof gatewayFields>> {}
 }
 
 /** Compile must see the Services, which are in the operator's namespace. */
-export function gatewayServicesFault(settings: GatewayServiceSettings): { path: string[]; message: string } | null {
+export function gatewayServicesFault(settings: Settings): FlagFault | null {
   const { kubernetes, namespace: watched, podNamespace, gatewayServices } = settings;
   if (gatewayServices === null) return null;
   const path = ['gatewayServices'];
@@ -25,4 +36,13 @@ export function gatewayServicesFault(settings: GatewayServiceSettings): { path: 
     return { path, message: 'together with --kubernetes and --pod-namespace only' };
   if (watched.length === 0 || watched.includes(podNamespace)) return null;
   return { path, message: `together with a --namespace that includes ${podNamespace}` };
+}
+
+export function gatewayOptionsOf(settings: Settings): GatewayOptions {
+  const { kubernetes, gatewayApi, gatewayServices, easegressGatewayClasses, podNamespace } = settings;
+  return {
+    servicesIn: kubernetes && gatewayServices !== null ? podNamespace : null,
+    enabled: gatewayApi,
+    adoptsEasegress: !kubernetes || easegressGatewayClasses,
+  };
 }

@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { ingressOptionsOf, takeIngressFlags } from './ingress.ts';
-import { readOperatorSettings } from './settings.ts';
+import { takeSettings } from '#proxy/process/flags.ts';
+import { besideProxySettings } from '#operator/startup/open-beside-proxy.ts';
+import { ingressOptionsOf } from './ingress.ts';
+import { readOperatorSettings, withDefaults } from './settings.ts';
+
+function takeIngressFlags(argv: readonly string[], env: Record<string, string>) {
+  const { settings, rest } = takeSettings(besideProxySettings, argv, env);
+  return { ingress: ingressOptionsOf(withDefaults(settings)), rest };
+}
 
 describe('flags about Ingress', () => {
   it('are taken out of those of a proxy', () => {
@@ -30,7 +37,6 @@ describe('flags about Ingress', () => {
       publicHttps: 443,
     });
     expect(read('--namespace', 'a')).toMatchObject({ classByName: true, classless: false });
-    expect(read('--default-certificate', 'a/b').defaultCertificate).toBe('a/b');
     expect(read().controller).toBe('megaease.com/ingress-controller');
     expect(read('--ingress-controller', 'a.io/b').controller).toBe('a.io/b');
   });

@@ -1,17 +1,12 @@
 // The operator's Ingress flags and the compile options derived from them. Per-Ingress settings belong in the Ingress.
 
 import { z } from 'zod';
-import { oneOf, takeSettings } from '#proxy/process/flags.ts';
+import { offFlag } from '#proxy/process/flags.ts';
+import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
+import type { FlagFault, Settings } from '#operator/extension.ts';
 import { configOptions } from '#operator/nginx/config.ts';
 import type { NginxOptions } from '#operator/nginx/options.ts';
-import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { ingressController } from '#operator/resources/ingress/class.ts';
-import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
-import { knativeFields, servedKnativeClass } from './knative.ts';
-
-const off = oneOf('true', 'false')
-  .transform((text) => text === 'true')
-  .prefault('false');
 
 function jsonOf(text: string): unknown {
   try {
@@ -57,8 +52,7 @@ export const ingressFields = {
     .min(1)
     .prefault(ingressController)
     .describe('`spec.controller` of the IngressClasses to serve'),
-  easegressGatewayClasses: off.describe(`in a cluster, also serve the GatewayClasses of ${easegressGatewayController}`),
-  externalNames: off.describe('allow Services of type ExternalName as backends of Ingresses'),
+  externalNames: offFlag.describe('allow Services of type ExternalName as backends of Ingresses'),
   nginxClass: z
     .string()
     .max(253)
@@ -66,8 +60,8 @@ export const ingressFields = {
     .transform((name) => (name === 'true' ? 'nginx' : name))
     .default('')
     .describe('also serve the Ingresses of these classes of ingress-nginx (a,b); without a value: nginx'),
-  nginxClassless: off.describe('count Ingresses without a class as those of --nginx-class'),
-  nginxSnippets: off.describe('translate the snippet annotations of ingress-nginx'),
+  nginxClassless: offFlag.describe('count Ingresses without a class as those of --nginx-class'),
+  nginxSnippets: offFlag.describe('translate the snippet annotations of ingress-nginx'),
   nginxConfig: z
     .string()
     .transform(jsonOf)
@@ -80,21 +74,19 @@ export const ingressFields = {
     })
     .prefault('{}')
     .describe('options of the ConfigMap of ingress-nginx for --nginx-class, as a JSON object'),
-  ...knativeFields,
-  defaultCertificate: z
-    .string()
-    .regex(/^$|^[^/]+\/[^/]+$/, 'a namespace and a name such as default/tls')
-    .default('')
-    .describe('Secret with the certificate for hosts that have none, as namespace/name'),
 };
 
-type IngressSettings = z.infer<z.ZodObject<typeof ingressFields>>;
+export const ingressPublishFields = {
+  nginxPublish: offFlag.describe('also write the address to the Ingresses of --nginx-class'),
+};
+
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof ingressFields & typeof ingressPublishFields>> {}
+}
 
 /** Options for a folder or a cluster. In a cluster, IngressClasses are read unless only some namespaces are watched. */
-export function ingressOptionsOf(
-  settings: IngressSettings & { readonly kubernetes: boolean; readonly namespace: readonly string[] },
-): IngressOptions {
-  const { kubernetes, namespace, ingressPorts, ingressPublicPort, externalNames, defaultCertificate } = settings;
+export function ingressOptionsOf(settings: Settings): IngressOptions {
+  const { kubernetes, namespace, ingressPorts, ingressPublicPort, externalNames } = settings;
   const { http: usualHttp, https: usualHttps } = kubernetes ? { http: 80, https: 443 } : ingressOfFiles;
   const [http = usualHttp, https = usualHttps] = ingressPorts;
   return {
@@ -106,19 +98,15 @@ export function ingressOptionsOf(
     publicHttps: ingressPublicPort === 0 ? https : ingressPublicPort,
     alwaysOpen: kubernetes,
     controller: settings.ingressController,
-    adoptedController: !kubernetes || settings.easegressGatewayClasses ? easegressGatewayController : null,
     className: settings.ingressClass,
     classByName: !kubernetes || namespace.length > 0,
     classless: !kubernetes,
     externalNames,
     nginx: nginxOptionsOf(settings),
-    knativeClass: servedKnativeClass(settings),
-    namespaces: kubernetes ? namespace : [],
-    defaultCertificate: defaultCertificate === '' ? null : defaultCertificate,
   };
 }
 
-export function nginxOptionsOf(settings: IngressSettings): NginxOptions {
+function nginxOptionsOf(settings: Settings): NginxOptions {
   return {
     className: settings.nginxClass,
     classless: settings.nginxClassless,
@@ -127,13 +115,40 @@ export function nginxOptionsOf(settings: IngressSettings): NginxOptions {
   };
 }
 
-export const ingressSettingsSchema = z.strictObject(ingressFields);
+/** Ingresses can be served only on the fleet's ports. Returns null if the settings agree. */
+export function ingressPortFault(settings: Settings): FlagFault | null {
+  if (!settings.kubernetes || settings.fleetPorts.length === 0) return null;
+  const [http = 80, https = 443] = settings.ingressPorts;
+  for (const [number, tls] of [
+    [http, false],
+    [https, true],
+  ] as const) {
+    const port = settings.fleetPorts.find((each) => each.port === number && each.mqttNamespace === undefined);
+    if (port?.https === tls) continue;
+    const is = port === undefined ? 'is not among them' : tls ? 'has no `https`' : 'has `https`';
+    const wanted = `{"name":"${tls ? 'https' : 'http'}","port":${number}${tls ? ',"https":true' : ''}}`;
+    const message = `port ${number} of --ingress-ports, which ${is}; add ${wanted} or use other --ingress-ports`;
+    return { path: ['fleetPorts'], message };
+  }
+  return null;
+}
 
-/** For `easegress run`, whose other flags are the proxy's. */
-export function takeIngressFlags(
-  argv: readonly string[],
-  env: Readonly<Record<string, string | undefined>>,
-): { readonly ingress: IngressOptions; readonly rest: readonly string[] } {
-  const { settings, rest } = takeSettings(ingressSettingsSchema, argv, env);
-  return { ingress: ingressOptionsOf({ ...settings, kubernetes: false, namespace: [] }), rest };
+/** Private routes on a public port would be open to everybody. Returns null if the settings agree. */
+export function privatePortFault(settings: Settings): FlagFault | null {
+  const { kubernetes, fleetPorts, ingressPorts, privatePort } = settings;
+  if (privatePort === 0) return null;
+  const path = ['privatePort'];
+  const usual = kubernetes ? [80, 443] : [8080, 8443];
+  if ((ingressPorts.length > 0 ? ingressPorts : usual).includes(privatePort)) {
+    return { path, message: 'a port other than those of --ingress-ports, which are public' };
+  }
+  if (
+    !kubernetes ||
+    fleetPorts.some(({ port, https, mqttNamespace }) => port === privatePort && !https && mqttNamespace === undefined)
+  )
+    return null;
+  return {
+    path,
+    message: `a port of --fleet-ports without \`https\`; add {"name":"private","port":${privatePort}} there`,
+  };
 }

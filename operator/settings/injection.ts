@@ -1,22 +1,33 @@
-// The operator's flag for adding sidecars to Pods.
+// The operator's flags for the mesh.
 
-import { sidecarOptionsSchema, type SidecarOptions } from '#operator/admission/injection/options.ts';
+import { z } from 'zod';
+import { parseDuration } from '#proxy/primitives/duration.ts';
+import { offFlag } from '#proxy/process/flags.ts';
+import { sidecarOptionsSchema } from '#operator/admission/injection/options.ts';
+import type { FlagFault, Settings } from '#operator/extension.ts';
 import { jsonField } from './json-field.ts';
 
-export const injectionFields = {
+export const meshFields = {
+  mesh: offFlag.describe('in a cluster: read ServiceMeshes and the labels of their Pods; a folder always has the mesh'),
+};
+
+export const meshOperatorFields = {
   meshSidecar: jsonField(sidecarOptionsSchema, '{"image":"easegress:1","operator":"operator.example:9443"}').describe(
     'the sidecar that the webhook adds to Pods, as JSON; default: none is added',
   ),
+  meshCertificateLifetime: z
+    .string()
+    .transform((text) => parseDuration(text) ?? 0)
+    .refine((ms) => ms >= 1000 && ms <= 90 * 86_400_000, 'a duration from 1s to 2160h, such as 24h')
+    .prefault('24h')
+    .describe('how long certificates of the mesh are valid; they are renewed after two thirds of it'),
 };
 
-interface InjectionSettings {
-  readonly kubernetes: boolean;
-  readonly webhookListen: unknown;
-  readonly mesh: boolean;
-  readonly meshSidecar: SidecarOptions | null;
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof meshFields & typeof meshOperatorFields>> {}
 }
 
-export function injectionFault(settings: InjectionSettings): { path: string[]; message: string } | null {
+export function injectionFault(settings: Settings): FlagFault | null {
   const { kubernetes, webhookListen, mesh, meshSidecar } = settings;
   if (meshSidecar === null || (kubernetes && mesh && webhookListen !== null)) return null;
   return { path: ['meshSidecar'], message: 'together with --kubernetes, --mesh and --webhook-listen only' };

@@ -1,14 +1,12 @@
 // The operator's flags for the Ingresses of Knative Serving.
 
 import { z } from 'zod';
-import { oneOf } from '#proxy/process/flags.ts';
+import { offFlag } from '#proxy/process/flags.ts';
+import type { FlagFault, Settings } from '#operator/extension.ts';
 import { knativeClassFor, type KnativeGateway } from '#operator/knative/options.ts';
 
 export const knativeFields = {
-  knative: oneOf('true', 'false')
-    .transform((text) => text === 'true')
-    .prefault('false')
-    .describe("read the cluster's Knative Ingresses; needs --private-port and --private-host"),
+  knative: offFlag.describe("read the cluster's Knative Ingresses; needs --private-port and --private-host"),
   knativeClass: z
     .string()
     .max(253)
@@ -23,31 +21,23 @@ export const knativeFields = {
     ),
 };
 
-interface KnativeSettings extends z.infer<z.ZodObject<typeof knativeFields>> {
-  readonly kubernetes: boolean;
-  readonly ingressClass: string;
-  readonly privatePort: number;
-  readonly privateHost: string;
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof knativeFields>> {}
 }
 
 /** Null if no Knative Ingress is served. Those in files need no flag, because reading them needs no permission. */
-export function servedKnativeClass({
-  kubernetes,
-  knative,
-  knativeClass,
-  ingressClass,
-}: KnativeSettings): string | null {
+export function servedKnativeClass({ kubernetes, knative, knativeClass, ingressClass }: Settings): string | null {
   return kubernetes && !knative ? null : knativeClass || knativeClassFor(ingressClass);
 }
 
-export function knativeGatewayOf(settings: KnativeSettings): KnativeGateway | null {
+export function knativeGatewayOf(settings: Settings): KnativeGateway | null {
   const className = servedKnativeClass(settings);
   const { privateHost, knativePublicHost } = settings;
   return className === null ? null : { className, privateHost, publicHost: knativePublicHost || privateHost };
 }
 
 /** Every Knative Service has a host inside the cluster. Returns null if the settings agree. */
-export function knativeFault(settings: KnativeSettings): { path: string[]; message: string } | null {
+export function knativeFault(settings: Settings): FlagFault | null {
   const { kubernetes, knative, privatePort, privateHost } = settings;
   if (!kubernetes || !knative || (privatePort !== 0 && privateHost !== '')) return null;
   return { path: ['knative'], message: 'together with --private-port and --private-host only' };

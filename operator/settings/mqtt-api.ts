@@ -1,6 +1,13 @@
-// The flag of the HTTP interface for MQTT in a cluster.
+// The operator's flags for MQTT.
 
-import { optionalAddress, type Address } from './optional-address.ts';
+import { z } from 'zod';
+import { offFlag } from '#proxy/process/flags.ts';
+import type { FlagFault, Settings } from '#operator/extension.ts';
+import { optionalAddress } from './optional-address.ts';
+
+export const mqttFields = {
+  mqtt: offFlag.describe("read the cluster's MQTTProxies; those in files are always read"),
+};
 
 export const mqttApiFields = {
   mqttApi: optionalAddress(9093, ':9093').describe(
@@ -8,10 +15,11 @@ export const mqttApiFields = {
   ),
 };
 
-export function mqttApiFault(settings: {
-  readonly kubernetes: boolean;
-  readonly mqttApi: Address | null;
-}): { path: string[]; message: string } | null {
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof mqttFields & typeof mqttApiFields>> {}
+}
+
+export function mqttApiFault(settings: Settings): FlagFault | null {
   if (settings.kubernetes || settings.mqttApi === null) return null;
   return {
     path: ['mqttApi'],

@@ -2,8 +2,9 @@
 // is written.
 
 import { z } from 'zod';
+import { offFlag } from '#proxy/process/flags.ts';
+import type { FlagFault } from '#operator/extension.ts';
 import { isAddress } from '#operator/status/writing/addresses.ts';
-import { oneOf } from '#proxy/process/flags.ts';
 
 export const publishFields = {
   publishService: z
@@ -20,14 +21,9 @@ export const publishFields = {
     .refine((addresses) => addresses.every(isAddress), 'addresses and host names, separated by commas')
     .prefault('')
     .describe('addresses to write to the status of Ingresses, comma-separated'),
-  publishNodeAddresses: oneOf('true', 'false')
-    .transform((text) => text === 'true')
-    .prefault('false')
-    .describe('write the addresses of the nodes with a ready proxy to the status of Ingresses'),
-  nginxPublish: oneOf('true', 'false')
-    .transform((text) => text === 'true')
-    .prefault('false')
-    .describe('also write the address to the Ingresses of --nginx-class'),
+  publishNodeAddresses: offFlag.describe(
+    'write the addresses of the nodes with a ready proxy to the status of Ingresses',
+  ),
 };
 
 export function publishFault(settings: {
@@ -36,7 +32,7 @@ export function publishFault(settings: {
   readonly publishService: string;
   readonly publishStatusAddress: readonly string[];
   readonly publishNodeAddresses: boolean;
-}): { path: string[]; message: string } | null {
+}): FlagFault | null {
   const { kubernetes, podNamespace, publishService, publishStatusAddress, publishNodeAddresses } = settings;
   const stated = [
     ...(publishService === '' ? [] : ['publishService']),

@@ -2,13 +2,9 @@
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { type ConnectPolicy, connectPolicyOf, type ConnectSettings } from '#proxy/primitives/connect-policy.ts';
 import { cidrField } from '#proxy/primitives/fields.ts';
-import { oneOf } from '#proxy/process/flags.ts';
-import { type ConnectPolicy, connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
-
-const off = oneOf('true', 'false')
-  .transform((text) => text === 'true')
-  .prefault('false');
+import { offFlag } from '#proxy/process/flags.ts';
 
 const networks = z
   .string()
@@ -17,11 +13,15 @@ const networks = z
   .prefault('');
 
 export const registryFields = {
-  registries: off.describe("read the cluster's ServiceRegistries; those in files are always read"),
-  restrictUpstreams: off.describe('refuse registries and their instances at loopback and link-local addresses'),
+  registries: offFlag.describe("read the cluster's ServiceRegistries; those in files are always read"),
+  restrictUpstreams: offFlag.describe('refuse registries and their instances at loopback and link-local addresses'),
   allowUpstreams: networks.describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
   clusterNetworks: networks.describe('public CIDRs of Pods and Services, for --tenancy=strict, comma-separated'),
 };
+
+declare module '#operator/extension.ts' {
+  interface Settings extends z.infer<z.ZodObject<typeof registryFields>> {}
+}
 
 /**
  * Whether a Service of a namespace may be announced at an address. Pools trust the instances of a shared registry, so with
@@ -38,7 +38,7 @@ export function announcePolicyOf(
 }
 
 export function registryPolicyOf(
-  settings: Parameters<typeof connectPolicyOf>[0],
+  settings: ConnectSettings,
   { KUBERNETES_SERVICE_HOST: apiServer = '' }: NodeJS.ProcessEnv,
 ): ConnectPolicy {
   return connectPolicyOf({ ...settings, refuseUpstreams: isIP(apiServer) === 0 ? [] : [apiServer] });

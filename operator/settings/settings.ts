@@ -3,22 +3,17 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { oneOf, readSettings, offFlag } from '#proxy/process/flags.ts';
+import type { FlagFault, Settings, Extension } from '#operator/extension.ts';
+import { flagFieldsOf } from '#operator/startup/combine.ts';
+import { extensions } from '#operator/startup/extensions.ts';
 import { adminApiFault, adminApiFields } from './admin-api.ts';
 import { clusterFields } from './cluster.ts';
 import { consoleFault, consoleFields } from './console.ts';
-import { certificateFault, fleetFields, ingressPortFault, privatePortFault } from './fleet.ts';
-import { functionFields, functionsFault } from './functions.ts';
-import { gatewayServiceFields, gatewayServicesFault } from './gateway-services.ts';
-import { ingressFields } from './ingress.ts';
-import { injectionFault, injectionFields } from './injection.ts';
-import { knativeFault } from './knative.ts';
-import { meshIdentityFields } from './mesh-identity.ts';
-import { mqttApiFault, mqttApiFields } from './mqtt-api.ts';
+import { certificateFault, fleetFields, certificateFields } from './fleet.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
-import { registryFields } from './registries.ts';
 import { tenancyFields } from './tenancy.ts';
-import { oneOf, readSettings } from '#proxy/process/flags.ts';
 
 const addressField = z
   .string()
@@ -37,79 +32,79 @@ const portField = z
 
 const listField = z.string().transform((text) => text.split(',').filter((name) => name !== ''));
 
-export const operatorSettingsSchema = z
-  .strictObject({
-    files: z.string().default('').describe('folder or file with manifests to serve'),
-    kubernetes: oneOf('true', 'false')
-      .transform((text) => text === 'true')
-      .prefault('false')
-      .describe('serve the objects of a cluster: of the kubeconfig, or the one in which the operator runs'),
-    kubeconfig: z
-      .string()
-      .default('')
-      .describe(
-        'path of the kubeconfig; default: $KUBECONFIG, ~/.kube/config, or the cluster in which the operator runs',
-      ),
-    context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
-    namespace: listField
-      .prefault('')
-      .describe('namespaces to serve, comma-separated; default: all, and IngressClasses are read too'),
-    listen: addressField.prefault('127.0.0.1:9443').describe('address on which proxies connect'),
-    names: z
-      .string()
-      .default('')
-      .transform((text) => text.split(',').filter((name) => name !== ''))
-      .describe('additional names and addresses for the server certificate, comma-separated'),
-    stateDir: z
-      .string()
-      .prefault(join(homedir(), '.local', 'state', 'easegress', 'operator'))
-      .describe('folder for the certificate authority and the token'),
-    tokenFile: z
-      .string()
-      .default('')
-      .describe('file with the tokens that proxies may use; default: `token` in the state folder'),
-    webhookListen: addressField
-      .nullable()
-      .default(null)
-      .describe('address of the admission webhook, for the API server; default: off'),
-    admin: addressField.prefault('127.0.0.1:9091').describe('address of /healthz, /readyz and /metrics'),
-    debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
-    ...consoleFields,
-    ...adminApiFields,
-    ...mqttApiFields,
-    ...referenceFields,
-    ...registryFields,
-    ...tenancyFields,
-    ...functionFields,
-    ...ingressFields,
-    ...gatewayServiceFields,
-    ...injectionFields,
-    ...meshIdentityFields,
-    ...fleetFields,
-    ...clusterFields,
-    ...publishFields,
-    logLevel: oneOf('error', 'warn', 'info', 'debug')
-      .prefault('info')
-      .describe('minimum level to log: error, warn, info or debug'),
-    logFormat: oneOf('json', 'text').prefault('json').describe('format of the log: json or text'),
-  })
-  .superRefine((settings, context) => {
-    const fault =
-      sourceFault(settings) ??
-      consoleFault(settings) ??
-      adminApiFault(settings) ??
-      mqttApiFault(settings) ??
-      ingressPortFault(settings) ??
-      privatePortFault(settings) ??
-      knativeFault(settings) ??
-      certificateFault(settings) ??
-      publishFault(settings) ??
-      functionsFault(settings) ??
-      gatewayServicesFault(settings) ??
-      injectionFault(settings) ??
-      customFiltersFault(settings);
-    if (fault !== null) context.addIssue({ code: 'custom', ...fault });
+const coreFields = {
+  files: z.string().default('').describe('folder or file with manifests to serve'),
+  kubernetes: offFlag.describe(
+    'serve the objects of a cluster: of the kubeconfig, or the one in which the operator runs',
+  ),
+  kubeconfig: z
+    .string()
+    .default('')
+    .describe(
+      'path of the kubeconfig; default: $KUBECONFIG, ~/.kube/config, or the cluster in which the operator runs',
+    ),
+  context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
+  namespace: listField
+    .prefault('')
+    .describe('namespaces to serve, comma-separated; default: all, and IngressClasses are read too'),
+  listen: addressField.prefault('127.0.0.1:9443').describe('address on which proxies connect'),
+  names: z
+    .string()
+    .default('')
+    .transform((text) => text.split(',').filter((name) => name !== ''))
+    .describe('additional names and addresses for the server certificate, comma-separated'),
+  stateDir: z
+    .string()
+    .prefault(join(homedir(), '.local', 'state', 'easegress', 'operator'))
+    .describe('folder for the certificate authority and the token'),
+  tokenFile: z
+    .string()
+    .default('')
+    .describe('file with the tokens that proxies may use; default: `token` in the state folder'),
+  webhookListen: addressField
+    .nullable()
+    .default(null)
+    .describe('address of the admission webhook, for the API server; default: off'),
+  admin: addressField.prefault('127.0.0.1:9091').describe('address of /healthz, /readyz and /metrics'),
+  debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
+  ...consoleFields,
+  ...adminApiFields,
+  ...referenceFields,
+  ...tenancyFields,
+  ...certificateFields,
+  ...fleetFields,
+  ...clusterFields,
+  ...publishFields,
+};
+
+const logFields = {
+  logLevel: oneOf('error', 'warn', 'info', 'debug')
+    .prefault('info')
+    .describe('minimum level to log: error, warn, info or debug'),
+  logFormat: oneOf('json', 'text').prefault('json').describe('format of the log: json or text'),
+};
+
+export type OperatorSettings = z.infer<z.ZodObject<typeof coreFields & typeof logFields>> & Settings;
+
+const coreChecks = [sourceFault, consoleFault, adminApiFault, certificateFault, publishFault, customFiltersFault];
+
+function fieldsOf(list: readonly Extension[]) {
+  return z.strictObject({ ...coreFields, ...flagFieldsOf(list, 'run', 'commands', 'operator'), ...logFields });
+}
+
+export function operatorSettingsSchema(list = extensions) {
+  const checks = [...coreChecks, ...list.flatMap(({ checkFlags }) => checkFlags ?? [])];
+  return fieldsOf(list).superRefine((settings, context) => {
+    // Type-safe because the schema has the fields that the extensions declare.
+    const [fault] = checks.flatMap((check) => check(settings as OperatorSettings) ?? []);
+    if (fault !== undefined) context.addIssue({ code: 'custom', ...fault });
   });
+}
+
+/** For commands that take only some of the operator's flags. */
+export function withDefaults<S extends object>(given: S): Omit<OperatorSettings, keyof S> & S {
+  return { ...(fieldsOf(extensions).parse({}) as OperatorSettings), ...given };
+}
 
 /** Only one source of objects may be configured. */
 function sourceFault(settings: {
@@ -118,7 +113,7 @@ function sourceFault(settings: {
   readonly kubeconfig: string;
   readonly context: string;
   readonly namespace: readonly string[];
-}): { path: string[]; message: string } | null {
+}): FlagFault | null {
   const { files, kubernetes, kubeconfig, context, namespace } = settings;
   if (kubernetes) {
     return files === '' ? null : { path: ['files'], message: 'either --files or --kubernetes' };
@@ -133,11 +128,10 @@ function sourceFault(settings: {
   };
 }
 
-export type OperatorSettings = z.infer<typeof operatorSettingsSchema>;
-
 export function readOperatorSettings(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
+  list = extensions,
 ): OperatorSettings {
-  return readSettings(operatorSettingsSchema, argv, env);
+  return readSettings(operatorSettingsSchema(list), argv, env) as OperatorSettings;
 }

@@ -1,9 +1,9 @@
 // Without `opa`. test/integration/rego.slow.test.ts has the tests with it.
 
 import { afterEach, expect, it, vi } from 'vitest';
-import { compile } from '#operator/compile/compile.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { compilePolicies } from './rego/compiled-policies.ts';
+import { compile } from '#test/support/extensions.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import { readDocument } from './documents.ts';
+import { parseObject, readDocument } from '#test/support/extensions.ts';
 
 const pipeline = (filter: object) => ({ kind: 'Pipeline', name: 'p', filters: [{ name: 'f', ...filter }] });
 const specOf = (document: object) => readDocument(document, 'a.yaml').objects[0]?.spec;

@@ -5,6 +5,7 @@ import { createStore } from '#operator/store/store.ts';
 import { locationOf } from './field-lines.ts';
 import { FileTable } from './file-table.ts';
 import { decodeText } from './text.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 const resource = `# a comment
 ---
@@ -33,7 +34,7 @@ const servers = ['a', 'b'].map((name) => ({ kind: 'HTTPServer', name, port: 80 }
 const list = JSON.stringify({ kind: 'List', items: servers }, null, 2);
 
 function lastObject(text: string): RawObject {
-  const event = new FileTable().update('a.yaml', { text }).findLast((one) => one.type === 'upsert');
+  const event = new FileTable(kinds).update('a.yaml', { text }).findLast((one) => one.type === 'upsert');
   if (event === undefined) throw new Error('the text has no object');
   return event.object;
 }
@@ -72,7 +73,7 @@ describe('the line of a field', () => {
   });
 
   test('a moved field has its new line, and the object is unchanged', () => {
-    const table = new FileTable();
+    const table = new FileTable(kinds);
     const store = createStore();
     store.apply(table.update('a.yaml', { text: own }));
     expect(table.update('a.yaml', { text: own.replace('rules', '# moved\nrules') })).toEqual([]);
@@ -80,7 +81,7 @@ describe('the line of a field', () => {
   });
 
   test('the errors of a refused edit have the lines of that edit', () => {
-    const table = new FileTable(({ kind, namespace, name }) => [
+    const table = new FileTable(kinds, ({ kind, namespace, name }) => [
       { severity: 'error', code: 'InvalidField', object: { kind, namespace, name }, path: 'spec.https', message: '' },
     ]);
     const store = createStore();

@@ -4,7 +4,6 @@
 
 import { EVENT_ID, getScalarValue, parseEvents } from 'js-yaml';
 import { type FieldPath, parsePath } from '#operator/resources/finding.ts';
-import { grpcServerFields } from '#operator/resources/grpc-server.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { YamlSource } from './yaml.ts';
 
@@ -13,13 +12,24 @@ export interface Position {
   readonly source: YamlSource;
   /** Where the object is in its document. Empty unless that is a list. */
   readonly item: FieldPath;
+  /** See setWrittenNames(). */
+  readonly names?: ReadonlyMap<string, string>;
 }
 
 /** By `spec`, which the copies of an object share. */
 const positions = new WeakMap<RawObject['spec'], Position>();
 
 export function setPosition({ spec }: RawObject, position: Position): void {
-  positions.set(spec, position);
+  const names = position.names ?? writtenNames.get(spec);
+  positions.set(spec, names === undefined ? position : { ...position, names });
+}
+
+/** By `spec`: the name that each renamed field has in the document. */
+const writtenNames = new WeakMap<RawObject['spec'], ReadonlyMap<string, string>>();
+
+/** For an object that was translated from another form. */
+export function setWrittenNames({ spec }: RawObject, names: ReadonlyMap<string, string>): void {
+  writtenNames.set(spec, names);
 }
 
 /** For a version that is served in place of an edit, whose findings it carries. */
@@ -36,11 +46,11 @@ export function locationOf(object: RawObject, path: string): string {
 }
 
 /** A field that is not written has the line of the nearest one that would contain it. */
-export function locationAt({ file, source, item }: Position, path: FieldPath): string {
+export function locationAt({ file, source, item, names }: Position, path: FieldPath): string {
   const object = item.reduce<Node>((node, step) => memberOf(node, String(step)) ?? node, treeOf(source));
   let node = object;
   for (const step of path) {
-    const member = memberOf(node, String(step));
+    const member = memberOf(node, String(step)) ?? memberOf(node, names?.get(String(step)) ?? '');
     // Easegress's own form has the fields of `spec`, of `metadata` and of a type of registry at the top.
     if (member === undefined && node !== object) break;
     node = member ?? node;
@@ -56,7 +66,7 @@ interface Node {
 }
 
 function memberOf({ members }: Node, step: string): Node | undefined {
-  const exact = members?.get(step) ?? members?.get(grpcServerFields.get(step) ?? step);
+  const exact = members?.get(step);
   if (members === undefined || exact !== undefined) return exact;
   // Easegress ignores the case of names, and paths cut long keys.
   const isCut = step.endsWith('…');

@@ -9,8 +9,10 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { addAll } from '#proxy/primitives/add-all.ts';
 import { sharedValue } from '#proxy/primitives/same-value.ts';
+import type { DocumentFinding, DocumentReading } from '#operator/resources/document-reading.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { readDocument, type DocumentFinding, type DocumentReading } from './documents.ts';
 import { copyPosition, locationAt, locationOf, setPosition } from './field-lines.ts';
 import { takesAway, type Statement } from './half-written.ts';
 import type { FileProblem, FileText } from './manifest-folder.ts';
@@ -36,10 +38,12 @@ export class FileTable {
   private readonly claims = new Map<string, Set<string>>();
   /** The last reported object of each key. */
   private readonly told = new Map<string, RawObject>();
+  private readonly kinds: Kinds;
   private readonly judge: EditJudge;
 
   /** Without a judge every edit is taken. */
-  constructor(judge: EditJudge = () => []) {
+  constructor(kinds: Kinds, judge: EditJudge = () => []) {
+    this.kinds = kinds;
     this.judge = judge;
   }
 
@@ -60,7 +64,7 @@ export class FileTable {
   /** Takes what a file holds now. `null` = it is gone. `settled`: it is not being written, so what it lacks is gone. */
   update(place: string, contents: FileText | FileProblem | null, settled = true): ObjectEvent[] {
     const before = this.files.get(place);
-    const after = contents === null ? null : stateOf(place, contents, before);
+    const after = contents === null ? null : stateOf(place, contents, before, this.kinds);
     if (before !== undefined && !settled && takesAway(before, after)) return this.wait(place, before, after);
     if (after !== null) {
       this.refuse(place, before?.objects ?? nothing, after);
@@ -185,22 +189,28 @@ function firstOf(claim: ReadonlySet<string>): string | null {
 const nothing: ReadonlyMap<string, RawObject> = new Map();
 const noPlaces: ReadonlySet<string> = new Set();
 
-function stateOf(place: string, contents: FileText | FileProblem, before: FileState | undefined): FileState {
-  const state = 'text' in contents ? readState(place, contents.text, before) : brokenState(place, contents, before);
+function stateOf(
+  place: string,
+  contents: FileText | FileProblem,
+  before: FileState | undefined,
+  kinds: Kinds,
+): FileState {
+  const state =
+    'text' in contents ? readState(place, contents.text, before, kinds) : brokenState(place, contents, before);
   return state.objects.size === 0 && npmFile.test(place) ? { ...state, findings: [] } : state;
 }
 
 /** Folders with custom filters contain these, and they are not meant as manifests. */
 const npmFile = /(?:^|[\\/])(?:node_modules[\\/]|(?:package|package-lock|[jt]sconfig)\.json$|pnpm-lock\.yaml$)/;
 
-function readState(place: string, text: string, before: FileState | undefined): FileState {
+function readState(place: string, text: string, before: FileState | undefined, kinds: Kinds): FileState {
   const yaml = readYaml(text, before?.parts);
   const findings = [...yaml.problems, ...yaml.doubts].map((problem) => aboutFile(place, problem));
   const objects = new Map<string, RawObject>();
   let last: string | null = null;
   for (const { line, value, source } of yaml.documents) {
     const location = `${place}:${line}`;
-    const read = readOnce(value, location);
+    const read = readOnce(value, location, kinds);
     const whole = { file: place, source, item: [] };
     for (const finding of read.findings) {
       findings.push(
@@ -254,11 +264,11 @@ function keepAll(before: ReadonlyMap<string, RawObject>, objects: Map<string, Ra
 const readings = new WeakMap<object, { readonly location: string; readonly reading: DocumentReading }>();
 
 /** Parts that did not change keep their values, so a large file costs what has changed in it. */
-function readOnce(value: unknown, location: string): DocumentReading {
-  if (typeof value !== 'object' || value === null) return readDocument(value, location);
+function readOnce(value: unknown, location: string, kinds: Kinds): DocumentReading {
+  if (typeof value !== 'object' || value === null) return readDocument(value, location, kinds);
   const known = readings.get(value);
   if (known?.location === location) return known.reading;
-  const reading = readDocument(value, location);
+  const reading = readDocument(value, location, kinds);
   readings.set(value, { location, reading });
   return reading;
 }

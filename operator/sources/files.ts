@@ -13,6 +13,7 @@ import { lstatSync, watch, type FSWatcher } from 'node:fs';
 import { lstat, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import { addAll } from '#proxy/primitives/add-all.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { aboutFile, FileTable, type EditJudge } from './file-table.ts';
 import {
   isManifest,
@@ -26,6 +27,7 @@ import {
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
 
 export interface FileSourceOptions {
+  readonly kinds: Kinds;
   /** Absent = every edit that can be read is taken. */
   readonly judge?: EditJudge;
   /** Milliseconds between full scans. */
@@ -36,7 +38,7 @@ export interface FileSourceOptions {
   readonly settledMs?: number;
 }
 
-export function fileSource(place: string, options: FileSourceOptions = {}): ObjectSource {
+export function fileSource(place: string, options: FileSourceOptions): ObjectSource {
   return new FileSource(path.resolve(place), options);
 }
 
@@ -71,7 +73,7 @@ class FileSource implements ObjectSource {
 
   constructor(place: string, options: FileSourceOptions) {
     this.place = place;
-    this.table = new FileTable(options.judge);
+    this.table = new FileTable(options.kinds, options.judge);
     this.pollMs = options.pollMs ?? 5000;
     this.quietMs = options.quietMs ?? 15;
     this.settledMs = options.settledMs ?? 500;

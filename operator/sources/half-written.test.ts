@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ObjectWitness } from '#test/support/object-source-contract.ts';
-import { fileSource } from './files.ts';
 import type { ObjectSource } from './object-event.ts';
+import { fileSource } from '#test/support/extensions.ts';
 
 let folder = '';
 let witness = new ObjectWitness();

@@ -59,14 +59,16 @@ describe('with the Gateway API', () => {
     expect(opened.source.observed('BackendTLSPolicy/default/a')?.servedVersion).toBe('v1alpha3');
   });
 
-  it.each([true, false])('the labels of namespaces are kept: %s', async (gatewayApi) => {
+  it.each([true, false])('the labels of namespaces are kept: %s', async (keeps) => {
     const labels = { team: 'shop' };
     await using api = await ScriptedApi.start(listOf('7', [{ metadata: { name: 'a', resourceVersion: '1', labels } }]));
-    await using opened = await openSourceOf(api.cluster, { namespaces: [], kinds: [namespaceKind], gatewayApi });
+    await using opened = await openSourceOf(api.cluster, {
+      kinds: [{ ...namespaceKind, needs: keeps ? ['Namespace'] : [] }],
+    });
     const kept: unknown[] = [];
     await opened.source.start((events) => {
       for (const event of events) if (event.type === 'upsert') kept.push(event.object.labels);
     });
-    expect(kept).toEqual(gatewayApi ? [labels] : []);
+    expect(kept).toEqual(keeps ? [labels] : []);
   });
 });

@@ -5,6 +5,8 @@
 // A forbidden or missing kind blocks the initial sync unless it is optional, and one log line names it and the remedy.
 // Afterwards, a read failure never causes an object to be reported as deleted.
 
+import type { Clock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
 import { collectionPath, objectPath, otherCollectionPaths } from '#operator/kubernetes/collection.ts';
 import {
@@ -17,44 +19,19 @@ import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/r
 import { ReferencedObjects } from '#operator/kubernetes/referenced-objects.ts';
 import { troubleOf, type Trouble } from '#operator/kubernetes/trouble.ts';
 import { readApiObject, type ApiObject } from '#operator/kubernetes/watch-lines.ts';
-import type { Clock } from '#proxy/process/clock.ts';
-import type { NginxOptions } from '#operator/nginx/options.ts';
-import { configMapReferences } from '#operator/resources/config-map-references.ts';
-import { gatewayReferences } from '#operator/resources/gateway/references.ts';
-import { ownGroup, resourceKinds } from '#operator/resources/index.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
+import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
+import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/namespace.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
-import { secretReferences } from '#operator/resources/secret-references.ts';
-import type { Log } from '#proxy/process/log.ts';
+import { referencesOf } from '#operator/resources/references.ts';
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
 
 export interface KubernetesOptions {
   readonly client: ApiClient;
-  /** Empty: all of them, and the kinds that belong to none. */
-  readonly namespaces: readonly string[];
-  /** The class of our HTTPServers. Secrets of other classes are not fetched. */
-  readonly className?: string;
+  /** Decides which kinds, namespaces and referenced objects are read. */
+  readonly reading: ReadOptions;
   /** `namespace/name` of Secrets that are read whether or not an object names them. */
   readonly secrets?: readonly string[];
-  /** Whether ConfigMaps are read. Default: no. */
-  readonly configMaps?: boolean;
-  /** Namespaces that run functions. Default: none. */
-  readonly functionNamespaces?: readonly string[];
-  /** The class of our Knative Ingresses. Default: that kind is not read. */
-  readonly knativeClass?: string | null;
-  /** Whether the kinds of the Gateway API and the labels of namespaces are read. Default: no. */
-  readonly gatewayApi?: boolean;
-  /** Whether the kinds of the mesh are read. Default: no. */
-  readonly mesh?: boolean;
-  /** Whether ServiceRegistries are read. Default: no. */
-  readonly registries?: boolean;
-  /** Whether MQTTProxies are read. Default: no. */
-  readonly mqtt?: boolean;
-  /** Its options can name ConfigMaps. */
-  readonly nginx?: NginxOptions;
-  /** Default: those that the operator knows. */
-  readonly kinds?: readonly ResourceKind[];
   readonly clock: Clock;
   readonly random: () => number;
   readonly log: Log;
@@ -106,6 +83,7 @@ interface KeptNamespace {
 
 class ClusterSource implements KubernetesSource {
   private readonly options: KubernetesOptions;
+  private readonly keepsNamespaces: boolean;
   private readonly watched: Watched[] = [];
   private readonly unlisted = new Set<Watched>();
   /** Optional kinds that were forbidden and are asked for once more. */
@@ -126,6 +104,7 @@ class ClusterSource implements KubernetesSource {
 
   constructor(options: KubernetesOptions) {
     this.options = options;
+    this.keepsNamespaces = isNeeded('Namespace', options.reading);
     const { clock, random } = options;
     this.referenced = new ReferencedObjects({
       fetch: (key, signal) => this.fetch(key, signal),
@@ -144,23 +123,11 @@ class ClusterSource implements KubernetesSource {
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void> {
     if (this.ended.signal.aborted) return this.first.promise;
     this.listener = listener;
-    const { namespaces, configMaps = false, gatewayApi = false, kinds = resourceKinds } = this.options;
-    for (const kind of kinds) {
-      if (kind.feature === 'configMaps' && !configMaps && !gatewayApi) continue;
-      if (kind.feature === 'knative' && typeof this.options.knativeClass !== 'string') continue;
-      if (kind.feature === 'gatewayAPI' && !gatewayApi) continue;
-      if (kind.feature === 'mesh' && this.options.mesh !== true) continue;
-      if (kind.feature === 'mqtt' && this.options.mqtt !== true) continue;
-      if (kind.feature === 'registries' && this.options.registries !== true) continue;
-      if (kind.fetch === 'referenced') this.referable.set(kind.kind, kind);
-      if (kind.feature === 'functions') {
-        for (const namespace of this.options.functionNamespaces ?? []) this.watch(kind, namespace);
-      } else if (kind.scope === 'Cluster' || namespaces.length === 0) {
-        // Permissions limited to some namespaces do not cover cluster-scoped kinds.
-        if (namespaces.length === 0) this.watch(kind, '');
-      } else {
-        for (const namespace of namespaces) this.watch(kind, namespace);
-      }
+    const { reading } = this.options;
+    for (const kind of reading.kinds.all) {
+      const namespaces = namespacesOf(kind, reading);
+      if (kind.fetch === 'referenced' && namespaces.length > 0) this.referable.set(kind.kind, kind);
+      for (const namespace of namespaces) this.watch(kind, namespace);
     }
     if (this.options.secrets !== undefined) this.referenced.refer('', of('Secret', this.options.secrets));
     for (const { listWatch } of this.watched) this.running.push(listWatch.run());
@@ -233,7 +200,6 @@ class ClusterSource implements KubernetesSource {
       path,
       otherPaths: otherCollectionPaths(kind, namespace),
       metadataOnly,
-      ...(kind.feature === 'functions' ? { labels: `${ownGroup}/function` } : {}),
       ...(kind.label === undefined ? {} : { labels: kind.label }),
       clock,
       random,
@@ -251,10 +217,10 @@ class ClusterSource implements KubernetesSource {
     kind: ResourceKind,
     shared: Omit<ListWatchOptions<never>, 'keep' | 'tell'>,
   ): Watched['listWatch'] {
-    if (kind === namespaceKind) {
+    if (kind.kind === namespaceKind.kind) {
       const keep = (object: ApiObject): KeptNamespace => ({
         terminating: isTerminating(object.metadata),
-        raw: this.options.gatewayApi === true ? readKept(kind, object).raw : null,
+        raw: this.keepsNamespaces ? readKept(kind, object).raw : null,
       });
       return new ListWatch({ ...shared, keep, tell: (changes) => this.namespacesChanged(changes) });
     }
@@ -273,7 +239,7 @@ class ClusterSource implements KubernetesSource {
     for (const change of changes) {
       const key = keyOfPath('Namespace', change.key);
       if (change.type === 'delete') {
-        if (this.options.gatewayApi === true) this.outbox.push({ type: 'delete', key });
+        if (this.keepsNamespaces) this.outbox.push({ type: 'delete', key });
         continue;
       }
       const { terminating, raw } = change.value;
@@ -297,19 +263,13 @@ class ClusterSource implements KubernetesSource {
       this.observations.set(key, observed);
       for (const listener of this.observers) listener(key);
     }
-    this.referenced.refer(key, this.referencesOf(raw));
+    this.referenced.refer(key, referencesOf(raw, this.options.reading));
     if (this.synced && !this.referenced.isSettled(key)) {
       this.held.set(key, raw);
       return;
     }
     this.held.delete(key);
     this.outbox.push({ type: 'upsert', object: raw });
-  }
-
-  private referencesOf(raw: RawObject): readonly string[] {
-    const secrets = of('Secret', secretReferences(raw, this.options.className, this.options.knativeClass));
-    const configMaps = this.options.configMaps === true ? configMapReferences(raw, this.options.nginx) : [];
-    return [...secrets, ...of('ConfigMap', configMaps), ...gatewayReferences(raw)];
   }
 
   private removed(object: ObjectKey): void {
@@ -339,7 +299,8 @@ class ClusterSource implements KubernetesSource {
   }
 
   private mayRead(namespace: string): boolean {
-    return this.options.namespaces.length === 0 || this.options.namespaces.includes(namespace);
+    const { namespaces = [] } = this.options.reading;
+    return namespaces.length === 0 || namespaces.includes(namespace);
   }
 
   /** A referenced object arrived or is unavailable. Releases the objects that waited only for it. */

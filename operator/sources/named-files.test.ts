@@ -4,9 +4,10 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { manifest, pipeline } from '#test/support/manifests.ts';
 import { describeObjectSource, ObjectWitness } from '#test/support/object-source-contract.ts';
-import { fileSource } from './files.ts';
 import { withNamedFiles } from './named-files.ts';
 import type { ObjectSource } from './object-event.ts';
+import { fileSource } from '#test/support/extensions.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 let folder = '';
 let witness = new ObjectWitness();
@@ -15,7 +16,7 @@ let source: ObjectSource;
 beforeEach(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'named-'));
   witness = new ObjectWitness();
-  source = withNamedFiles(fileSource(folder), folder);
+  source = withNamedFiles(fileSource(folder), folder, kinds);
 });
 
 afterEach(async () => {
@@ -40,7 +41,7 @@ function seen(owner: string, file: string): string | undefined {
 
 describeObjectSource('a folder of files with those that they name', async () => {
   const place = await mkdtemp(path.join(tmpdir(), 'named-'));
-  const files = withNamedFiles(fileSource(place), place);
+  const files = withNamedFiles(fileSource(place), place, kinds);
   return {
     source: files,
     put: (kind, name, spec) => {

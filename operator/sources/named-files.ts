@@ -9,9 +9,10 @@
 import { watch, type FSWatcher } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
-import { fileReferences } from '#operator/resources/secret-references.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { namedFileKey } from '#operator/resources/named-file.ts';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { fileReferences } from '#operator/resources/references.ts';
 import { isInside, readInside, signatureOf } from './manifest-folder.ts';
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
 
@@ -23,12 +24,16 @@ const quietMs = 20;
 /** Milliseconds that a file which became shorter, or is gone, must stay so: it may be about to be written. */
 const settledMs = 500;
 
-export function withNamedFiles(inner: ObjectSource, place: string): ObjectSource {
-  return new NamingSource(inner, path.resolve(place));
+export function withNamedFiles(inner: ObjectSource, place: string, kinds: Kinds): ObjectSource {
+  return new NamingSource(inner, path.resolve(place), kinds);
 }
 
 /** The same once, for objects that were read from `place` and whose locations begin with it. */
-export async function readNamedFiles(events: readonly ObjectEvent[], place: string): Promise<ObjectEvent[]> {
+export async function readNamedFiles(
+  events: readonly ObjectEvent[],
+  place: string,
+  kinds: Kinds,
+): Promise<ObjectEvent[]> {
   const { root, isFolder } = await rootOf(place);
   const typed = isFolder ? place : path.dirname(place);
   const tell = async (owner: RawObject, file: string): Promise<ObjectEvent[]> => {
@@ -37,7 +42,7 @@ export async function readNamedFiles(events: readonly ObjectEvent[], place: stri
     return [noManifest(path.join(typed, path.relative(root, absolute))), told(keyOf(owner), file, value)];
   };
   const read = events.flatMap((event) =>
-    event.type === 'upsert' ? fileReferences(event.object).map((file) => tell(event.object, file)) : [],
+    event.type === 'upsert' ? fileReferences(event.object, kinds).map((file) => tell(event.object, file)) : [],
   );
   return (await Promise.all(read)).flat();
 }
@@ -85,8 +90,10 @@ class NamingSource implements ObjectSource {
   private turn: Promise<void> = Promise.resolve();
   private timer: NodeJS.Timeout | null = null;
   private due = 0;
+  private readonly kinds: Kinds;
 
-  constructor(inner: ObjectSource, place: string) {
+  constructor(inner: ObjectSource, place: string, kinds: Kinds) {
+    this.kinds = kinds;
     this.inner = inner;
     this.place = place;
   }
@@ -109,7 +116,7 @@ class NamingSource implements ObjectSource {
   private take(events: readonly ObjectEvent[]): void {
     const names = events.some(
       (event) =>
-        (event.type === 'upsert' && fileReferences(event.object).length > 0) ||
+        (event.type === 'upsert' && fileReferences(event.object, this.kinds).length > 0) ||
         (event.type === 'delete' && this.byOwner.has(keyOf(event.key))),
     );
     const forgets = events.some((event) => event.type === 'upsert' && this.byOwner.has(keyOf(event.object)));
@@ -148,7 +155,7 @@ class NamingSource implements ObjectSource {
       const after = new Map<string, string>();
       if (event.type === 'upsert') {
         const folder = path.resolve(this.root, folderOf(event.object));
-        for (const file of fileReferences(event.object)) after.set(file, path.resolve(folder, file));
+        for (const file of fileReferences(event.object, this.kinds)) after.set(file, path.resolve(folder, file));
       }
       if (after.size === 0) this.byOwner.delete(owner);
       else this.byOwner.set(owner, after);

@@ -1,7 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import { redactedObject } from '#operator/resources/redacted.ts';
-import { readDocument } from './documents.ts';
+import { parseObject, redactedObject, readDocument } from '#test/support/extensions.ts';
 
 function read(kind: string, fields: object) {
   const [object] = readDocument({ kind, name: 'r', ...fields }, 'r.yaml:1').objects;

@@ -1,8 +1,8 @@
 import { fc } from '#test/support/property.ts';
 import { dump } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
-import { readDocument } from './documents.ts';
 import { readYaml } from './yaml.ts';
+import { readDocument } from '#test/support/extensions.ts';
 
 describe('readYaml', () => {
   it('splits at markers only, never inside a text', () => {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseObject } from '#operator/resources/parse-object.ts';
-import { readDocument } from './documents.ts';
+import { parseObject, readDocument } from '#test/support/extensions.ts';
 
 const parse = (document: object) => readDocument(document, 'a.yaml').objects.map((one) => parseObject(one));
 const errors = (document: object) =>

@@ -5,24 +5,20 @@ import { build } from '#proxy/process/build.ts';
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { trimAfter } from '#proxy/process/trim.ts';
-import { createCompiler, type Compiler, type CompilerOptions } from '#operator/compile/compile.ts';
-import type { GatewayApiFacts } from '#operator/compile/gateway-facts.ts';
+import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { startLoop, type Loop } from '#operator/loop/loop.ts';
 import { FleetQuestions, type AskFleet } from '#operator/publish/ask-fleet.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
-import { Purges } from '#operator/purge/purges.ts';
-import { ChildRunner, type ChildRunnerOptions } from '#operator/runner/child.ts';
 import type { ObjectSource } from '#operator/sources/object-event.ts';
 import { startReporter } from '#operator/status/reporter.ts';
-import { createStatusTable, type StatusTable } from '#operator/status/status.ts';
+import { createStatusTable, type StatusTable, type KindStatus } from '#operator/status/status.ts';
+import type { CreateWriter } from '#operator/status/writing/kind-writer.ts';
 import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
 import type { StatusWriter } from '#operator/status/writing/status-writer.ts';
 import { createStore, type Store } from '#operator/store/store.ts';
 import { RecentChanges } from '#operator/top/recent-changes.ts';
-import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
-import { Registries, type RegistriesOptions } from '#operator/registries/registries.ts';
-import { functionsOfFolder, gatewayOf, type StartFunctions } from './open-functions.ts';
 
 export interface Control extends AsyncDisposable {
   readonly sessions: Sessions;
@@ -35,28 +31,38 @@ export interface Control extends AsyncDisposable {
   readonly statuses: StatusTable;
   readonly changes: RecentChanges;
   readonly loop: Loop;
-  readonly purges: Purges;
-  readonly registries: Registries;
   /** Null = nothing is written. */
   readonly writer: StatusWriter | null;
+}
+
+/** The parts that exist before the initial compile. */
+export interface ControlCore extends Pick<Control, 'store' | 'sessions' | 'compiler' | 'compiling'> {
+  /** Has the status of these objects computed again. */
+  readonly refresh: (keys: readonly string[]) => void;
+  readonly log: Log;
+  /** Disposed after the loop has stopped. */
+  readonly run: AsyncDisposableStack;
+}
+
+/** What an extension adds to the loop. */
+export interface ControlPart {
+  readonly status?: KindStatus;
+  /** Only used in a cluster. */
+  readonly writer?: CreateWriter;
+  /** Called with the result of each compile, before it is published. */
+  compiled?(delta: CompileDelta): void;
+  /** Called with the same result once the sessions have it. */
+  published?(delta: CompileDelta): void;
 }
 
 export interface ControlOptions {
   /** The control plane takes ownership and disposes of it. */
   readonly source: ObjectSource;
   readonly log: Log;
-  /** Absent = as for a folder of manifests. */
-  readonly compiling?: CompilerOptions;
+  readonly compiling: CompilerOptions;
+  readonly extend: (core: ControlCore) => Promise<readonly ControlPart[]>;
   /** Absent = no status is written. */
   readonly writing?: StatusWriting;
-  /** Absent = as for a folder, without an address for cron calls. */
-  readonly functions?: StartFunctions;
-  /** Absent = registries may be at any address. */
-  readonly registries?: RegistriesOptions;
-  /** For the runner of inline functions, which is a child process unless status is written to a cluster. */
-  readonly runner?: ChildRunnerOptions;
-  /** Gets the facts about objects of the Gateway API that a compile has changed. */
-  readonly onFacts?: (facts: ReadonlyMap<string, GatewayApiFacts | null>) => void;
   /** Gets the claims on hosts that a compile has changed. */
   readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
   /** Aborts a start that is waiting for its source. */
@@ -66,29 +72,24 @@ export interface ControlOptions {
 }
 
 /** Resolves when the initial compile has been published. */
-export async function startControl({
-  source,
-  compiling,
-  log,
-  print,
-  signal,
-  writing,
-  onFacts,
-  onHostClaims,
-  functions: given,
-  registries: registryOptions,
-  runner = { env: {}, argv: [] },
-}: ControlOptions): Promise<Control> {
+export async function startControl(options: ControlOptions): Promise<Control> {
+  const { source, compiling, log, print, signal, writing, onHostClaims } = options;
+  const { kinds } = compiling;
   await using run = new AsyncDisposableStack();
   const store = createStore();
   const compiler = createCompiler(compiling);
-  const gateway = gatewayOf(compiling?.ingress ?? ingressOfFiles, '');
-  const startFunctions = given ?? functionsOfFolder({ gateway, compiling: compiling ?? {}, log });
+  const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   const refresh = (stale: readonly string[]): void => reporter.update({ stale });
-  const functions = startFunctions(store, refresh);
-  const registries = new Registries({ ...registryOptions, store, refresh, clock: systemClock, log });
-  const statuses = createStatusTable(() => writing?.wallClock() ?? Date.now(), writing?.stored, functions, registries);
-  const writer = writing === undefined ? null : run.use(writing.start(statuses, store));
+  const extended = run.use(new AsyncDisposableStack());
+  const added = await options.extend({ store, sessions, compiler, compiling, refresh, log, run: extended });
+  const statuses = createStatusTable({
+    kinds,
+    statuses: added.flatMap(({ status }) => status ?? []),
+    now: () => writing?.wallClock() ?? Date.now(),
+    stored: (key) => writer?.stored(key) ?? [],
+  });
+  const writers = added.flatMap((part) => part.writer ?? []);
+  const writer: StatusWriter | null = run.use(writing?.start(store, { statuses, kinds, writers }) ?? null);
   const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
   const reporter = run.use(
     startReporter({
@@ -100,14 +101,10 @@ export async function startControl({
       whole: () => writing?.leads() ?? true,
     }),
   );
-  run.use(functions);
-  run.use(registries);
-  const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
+  // A second time, so that extensions end before the reporter that they call.
+  run.use(extended);
   const questions = new FleetQuestions(sessions, systemClock);
   const recent = new RecentChanges(() => systemClock.now());
-  const purges = run.use(new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
-  const childKit = { ...runner, sessions, store, log, release: compiling?.functions?.release };
-  const child = writing === undefined ? run.use(new ChildRunner(childKit)) : null;
   run.use(source);
   const loop = run.use(
     startLoop({
@@ -115,15 +112,15 @@ export async function startControl({
       store,
       compile(changes) {
         const delta = compiler.update(changes);
-        if (delta.facts !== undefined) onFacts?.(delta.facts);
         if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
-        registries.compiled(delta);
+        for (const part of added) part.compiled?.(delta);
         return delta;
       },
+      isLive: (kind) => compiler.isLive(kind),
       slices: compiler,
       publish(delta) {
         sessions.publish(delta);
-        child?.published(delta);
+        for (const part of added) part.published?.(delta);
         recent.published(delta);
         trimAfter(delta.upserts.length);
       },
@@ -141,12 +138,10 @@ export async function startControl({
     questions,
     store,
     compiler,
-    compiling: compiling ?? { portMode: 'files' },
+    compiling,
     statuses,
     changes: recent,
     loop,
-    purges,
-    registries,
     writer,
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

@@ -3,19 +3,18 @@
 import type { Admin } from '#proxy/process/admin.ts';
 import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
 import { describeStates } from '#operator/peers/fleet-states.ts';
-import { resourceKinds } from '#operator/resources/index.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
 import type { Control } from './control.ts';
 
 const figuresTimeoutMs = 2_000;
-const kindsWithTraffic = ['HTTPServer', 'Pipeline', ...resourceKinds.map(({ kind }) => kind)];
 
 /** Debug pages of the control plane, which `easegress run` serves next to the proxy's. */
 export function registerPages(admin: Admin, control: Control, fleet: FleetSharing | null = null): void {
-  const { store, statuses, sessions } = control;
+  const { store, statuses, sessions, compiling } = control;
+  const kindsWithTraffic = ['HTTPServer', 'Pipeline', ...compiling.kinds.all.map(({ kind }) => kind)];
   const readStates = (): ReturnType<typeof describeStates> => describeStates(sessions, fleet);
-  admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, redactedObject));
+  admin.debug('objects', ({ name }) => namedOrAll(store.list(), name, (one) => redactedObject(one, compiling.kinds)));
   admin.debug('sessions', () => sessions.rows());
   admin.debug('runners', () => sessions.rows('runners'));
   admin.debug('sidecars', () => sessions.rows('sidecars'));

@@ -1,14 +1,19 @@
 // Opens Easegress's admin API, for the operator and for `easegress run`. Its code is only loaded if it is switched on.
 
+import type { Log } from '#proxy/process/log.ts';
 import type { AdminApiKit } from '#operator/admin-api/api.ts';
 import type { Address } from '#operator/settings/optional-address.ts';
-import type { Log } from '#proxy/process/log.ts';
+import { RunningExtensions } from './combine.ts';
+import type { Control } from './control.ts';
 
 export interface PreparedAdminApi {
   /** Use it as the log of the process, so that the API can show its lines. */
   readonly log: Log;
   /** Null if the API is off. */
-  open(kit: AdminApiKit): Promise<AsyncDisposable | null>;
+  open(
+    kit: AdminApiKit & { readonly control: Control },
+    extended: Pick<RunningExtensions, 'routes'>,
+  ): Promise<AsyncDisposable | null>;
 }
 
 export async function prepareAdminApi(address: Address | null, processLog: Log): Promise<PreparedAdminApi> {
@@ -21,8 +26,8 @@ export async function prepareAdminApi(address: Address | null, processLog: Log):
   const { log, routes: logRoutes } = keepLog(processLog);
   return {
     log,
-    async open(kit) {
-      const routes = [...adminRoutes(kit), ...logRoutes];
+    async open(kit, extended) {
+      const routes = [...adminRoutes(kit), ...(await extended.routes(kit.control)), ...logRoutes];
       const version = (): number => kit.control.store.sequence;
       const server = await startApiServer({ address, routes, version, log }).catch((error: Error) => {
         throw new Error(`cannot open the admin API (${error.message}); set another address with --api-addr`, {

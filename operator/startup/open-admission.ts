@@ -2,18 +2,17 @@
 // the operator's authority, and in a cluster the configuration that has to know that authority. Called by the
 // composition root.
 
+import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
-import { injectionCounter, registerAdmissionMetrics } from '#operator/admission/admission-metrics.ts';
+import { registerAdmissionMetrics } from '#operator/admission/admission-metrics.ts';
 import { keepCaBundle } from '#operator/admission/ca-bundle.ts';
-import { inject } from '#operator/admission/injection/inject.ts';
 import { judge } from '#operator/admission/judge.ts';
 import { startWebhook, type Webhook, type WebhookOptions } from '#operator/admission/server.ts';
-import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
-import { ingressOptionsOf } from '#operator/settings/ingress.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import { systemClock } from '#proxy/process/clock.ts';
 import type { Authority } from '#operator/publish/identity/authority.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
@@ -24,6 +23,7 @@ export interface AdmissionKit {
   readonly compiling: CompilerOptions;
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   readonly authority: Authority;
+  readonly webhook: Pick<WebhookOptions, 'inject'>;
   /** Null = objects are files. */
   readonly client: ApiClient | null;
   readonly leadership: Leadership;
@@ -35,7 +35,7 @@ export interface AdmissionKit {
 
 /** Resolves when it listens; null where no address is named. */
 export async function openAdmission(settings: OperatorSettings, kit: AdmissionKit): Promise<Webhook | null> {
-  const { webhookListen: address, release, podNamespace, className } = settings;
+  const { webhookListen: address, release, podNamespace } = settings;
   if (address === null) return null;
   const { store, compiling: compiler, compiled, authority, client, leadership, log, run } = kit;
   const service = `${release}-webhook`;
@@ -43,16 +43,15 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   // The configuration is cluster-scoped, and another namespace may have a release of the same name.
   const name = podNamespace === '' ? service : `${service}.${podNamespace}`;
   const names = [...ofService, ...settings.names, address.host].filter((each) => each !== '');
-  const { className: ingressClass, controller: ingressController, classByName } = ingressOptionsOf(settings);
   const find = (key: string): RawObject | undefined => store.get(key);
-  const asked = { find, compiled, className, ingressClass, ingressController, classByName, compiler };
+  const asked = { find, compiled, compiler };
   const proof = (): string => authority.derive('admission');
   const webhook = run.use(
     await startWebhook({
       address,
       certificate: () => authority.issue(names),
       judge: (request, proven) => judge(request, { ...asked, tellsNames: proven }),
-      ...injectionOf(settings, kit),
+      ...kit.webhook,
       proof,
       clock: systemClock,
       log,
@@ -62,7 +61,7 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   const certificate = (): string => authority.certificate;
   const kept = { name, certificate, proof, leadership, clock: systemClock, random, log };
   const configurations =
-    settings.meshSidecar === null ? (['validating'] as const) : (['validating', 'mutating'] as const);
+    kit.webhook.inject === undefined ? (['validating'] as const) : (['validating', 'mutating'] as const);
   const bundles =
     client === null
       ? []
@@ -75,13 +74,4 @@ export async function openAdmission(settings: OperatorSettings, kit: AdmissionKi
   );
   registerAdmissionMetrics(kit.metrics, webhook, bundles);
   return webhook;
-}
-
-function injectionOf(
-  { meshSidecar: options, className }: OperatorSettings,
-  { authority, metrics }: AdmissionKit,
-): Pick<WebhookOptions, 'inject'> {
-  if (options === null) return {};
-  const counted = injectionCounter(metrics);
-  return { inject: (request) => counted(inject(request, { options, className, ca: authority.certificate })) };
 }

@@ -1,22 +1,35 @@
-// Sets up the announcement of Services in registries, with its condition and its Events.
+// Starts the watches on registries, and the announcement of Services in them with its condition and its Events.
 
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { systemClock } from '#proxy/process/clock.ts';
+import type { Running, StartContext } from '#operator/extension.ts';
 import { Announcements } from '#operator/registries/announce/announcements.ts';
 import { postProblem } from '#operator/registries/announce/events.ts';
+import { registerAnnouncementMetrics } from '#operator/registries/announce/metrics.ts';
 import type { AnnouncePolicy } from '#operator/registries/announce/plan.ts';
 import { drivers } from '#operator/registries/drivers.ts';
+import { registerRegistryMetrics } from '#operator/registries/metrics.ts';
+import { Registries } from '#operator/registries/registries.ts';
+import { announcePolicyOf, registryPolicyOf } from '#operator/settings/registries.ts';
 import { conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
-import type { Control } from './control.ts';
-import type { OperatorKit } from './kit.ts';
 
-type AnnouncingKit = Pick<OperatorKit, 'client' | 'cluster' | 'leadership' | 'log'>;
+export function startRegistries(context: StartContext): Running {
+  const { settings, proxy, env, store, refresh, log, run } = context;
+  const policy = proxy === null ? registryPolicyOf(settings, env) : connectPolicyOf(proxy);
+  const registries = run.use(new Registries({ policy, store, refresh, clock: systemClock, log }));
+  return {
+    status: registries,
+    compiled: (delta) => registries.compiled(delta),
+    open({ metrics, run: opened }) {
+      const allows = proxy === null ? announcePolicyOf(policy, settings) : undefined;
+      registerAnnouncementMetrics(metrics, opened.use(openAnnouncements(context, registries, allows)));
+      registerRegistryMetrics(metrics, registries);
+    },
+  };
+}
 
-export function openAnnouncements(
-  { store, registries }: Control,
-  kit: AnnouncingKit,
-  allows?: AnnouncePolicy,
-): Announcements {
-  const { client, cluster, leadership, log } = kit;
+function openAnnouncements(context: StartContext, registries: Registries, allows?: AnnouncePolicy): Announcements {
+  const { store, cluster, leadership, log } = context;
   const announcements: Announcements = new Announcements({
     store,
     registries,
@@ -29,7 +42,7 @@ export function openAnnouncements(
       if (driver === undefined) throw new TypeError(`there is no driver for ${type}`);
       return driver.announcer;
     },
-    uidOf: (key) => cluster?.observed(key)?.uid ?? '',
+    uidOf: (key) => cluster?.source.observed(key)?.uid ?? '',
     onOutcome(key) {
       const outcome = announcements.outcomeOf(key);
       if (outcome === null) return registries.annotate(key, []);
@@ -40,8 +53,10 @@ export function openAnnouncements(
       ]);
     },
     onProblem(problem) {
-      if (client === null || !leadership.mayWrite()) return;
-      postProblem(client, problem).catch((err: unknown) => log.warn({ err }, 'cannot create an Event for a Service'));
+      if (cluster === null || !leadership.mayWrite()) return;
+      postProblem(cluster.client, problem).catch((err: unknown) =>
+        log.warn({ err }, 'cannot create an Event for a Service'),
+      );
     },
   });
   return announcements;

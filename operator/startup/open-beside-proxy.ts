@@ -1,95 +1,86 @@
 // The operator's half of `easegress run`: the control plane over a folder, with its console and admin API, for a proxy in
 // the same process.
 
+import { z } from 'zod';
+import type { ConnectSettings } from '#proxy/primitives/connect-policy.ts';
 import type { Admin } from '#proxy/process/admin.ts';
 import type { Log, LogLevel } from '#proxy/process/log.ts';
 import { createLogger, lineOutlet, linePrinter } from '#proxy/process/logger.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { LoadRouter } from '#operator/commands/explain/request.ts';
-import type { IngressOptions } from '#operator/compile/ingress/options.ts';
-import { acceptLocalPurges } from '#operator/purge/local-purges.ts';
-import { soleLeadership } from '#operator/kubernetes/leadership.ts';
-import { registerAnnouncementMetrics } from '#operator/registries/announce/metrics.ts';
-import { registerRegistryMetrics } from '#operator/registries/metrics.ts';
 import { adminApiFields } from '#operator/settings/admin-api.ts';
-import { consoleSettingsSchema } from '#operator/settings/console.ts';
-import type { Address } from '#operator/settings/optional-address.ts';
-import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
-import { startControl, type Control } from './control.ts';
+import { consoleFault, consoleFields } from '#operator/settings/console.ts';
+import { certificateFields } from '#operator/settings/fleet.ts';
+import { withDefaults } from '#operator/settings/settings.ts';
+import { flagFieldsOf } from './combine.ts';
+import type { Control } from './control.ts';
 import { registerPages } from './debug-pages.ts';
+import { extensions } from './extensions.ts';
+import { startFolderControl } from './folder-control.ts';
 import { prepareAdminApi } from './open-admin-api.ts';
-import { openAnnouncements } from './open-announcements.ts';
 import { announceConsole, openConsole } from './open-console.ts';
-import { functionsOfFolder, gatewayOf } from './open-functions.ts';
-import { folderSource } from './open-source.ts';
 
-/** Flags of `easegress run` that belong to the operator, besides those for Ingresses. */
-export const besideProxySettings = consoleSettingsSchema.safeExtend(adminApiFields);
+/** The flags of `easegress run` that belong to the operator. */
+export const besideProxySettings = z
+  .strictObject({ ...flagFieldsOf(extensions, 'run'), ...certificateFields, ...consoleFields, ...adminApiFields })
+  .superRefine((settings, context) => {
+    const fault = consoleFault(settings);
+    if (fault !== null) context.addIssue({ code: 'custom', ...fault });
+  });
 
 export interface BesideProxyOptions {
-  readonly console: Address | null;
-  readonly apiAddr: Address | null;
-  readonly files: string;
-  readonly ingress: IngressOptions;
+  readonly settings: z.infer<typeof besideProxySettings> & { readonly files: string };
   readonly loadRouter: LoadRouter;
   readonly proxy: {
     readonly logLevel: LogLevel;
     readonly logFormat: 'json' | 'text';
     readonly portOffset: number;
-  } & Parameters<typeof connectPolicyOf>[0];
-  /** For the runner of inline functions. */
-  readonly runnerFlags: readonly string[];
+  } & ConnectSettings;
 }
 
 export interface BesideProxy extends AsyncDisposable {
   readonly control: Control;
   readonly log: Log;
   /** Adds the operator's pages and metrics to those of the proxy. */
-  readonly pages: (admin: Admin, metrics: Metrics) => void;
+  readonly pages: (admin: Admin, metrics: Metrics) => Promise<void>;
 }
 
 export async function openBesideProxy(options: BesideProxyOptions): Promise<BesideProxy> {
   await using run = new AsyncDisposableStack();
-  const { files, ingress, loadRouter } = options;
+  const settings = withDefaults(options.settings);
+  const { files } = settings;
+  const { loadRouter } = options;
   const { logLevel, logFormat, portOffset } = options.proxy;
-  const api = await prepareAdminApi(options.apiAddr, createLogger({ level: logLevel, format: logFormat }));
+  const api = await prepareAdminApi(settings.apiAddr, createLogger({ level: logLevel, format: logFormat }));
   const { log } = api;
-  const compiling = { portMode: 'files', ingress } as const;
-  const control = run.use(
-    await startControl({
-      source: await folderSource(files, compiling),
-      compiling,
-      functions: functionsOfFolder({ gateway: gatewayOf(ingress, '127.0.0.1', portOffset), compiling, log }),
-      registries: { policy: connectPolicyOf(options.proxy) },
-      log,
-      // The access log may have standard output for itself.
-      print: linePrinter(logFormat, log, lineOutlet(2)),
-      runner: { env: process.env, argv: options.runnerFlags },
-    }),
-  );
+  // The access log may have standard output for itself.
+  const print = linePrinter(logFormat, log, lineOutlet(2));
+  const started = await startFolderControl(settings, { proxy: options.proxy, log, print });
+  const control = run.use(started.control);
+  const { compiling } = control;
   if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner' || unit.kind === 'broker')) {
     log.warn({ files }, 'nothing is served yet: the files contain no usable route, function or MQTTProxy');
   }
-  const announcements = run.use(
-    openAnnouncements(control, { client: null, cluster: null, leadership: soleLeadership, log }),
-  );
   const source = { control, loadRouter, portOffset, now: () => Date.now() };
   const web =
-    options.console === null ? null : run.use(await openConsole(options.console, { source, cluster: null, log }));
+    settings.console === null ? null : run.use(await openConsole(settings.console, { source, cluster: null, log }));
   if (web !== null) announceConsole(web.link, logFormat, log);
   const proxyMetrics = Promise.withResolvers<Metrics>();
-  run.use(await api.open({ control, files, compiling, metrics: async () => (await proxyMetrics.promise).render() }));
+  run.use(
+    await api.open(
+      { control, files, compiling, metrics: async () => (await proxyMetrics.promise).render() },
+      started.extended,
+    ),
+  );
   const opened = run.move();
   return {
     control,
     log,
-    pages(admin, metrics) {
+    async pages(admin, metrics) {
       proxyMetrics.resolve(metrics);
       web?.register(admin, metrics);
       registerPages(admin, control);
-      registerRegistryMetrics(metrics, control.registries);
-      registerAnnouncementMetrics(metrics, announcements);
-      acceptLocalPurges(admin, control);
+      await started.extended.open({ control, admin, metrics, run: opened, fleet: null });
     },
     [Symbol.asyncDispose]: () => opened.disposeAsync(),
   };

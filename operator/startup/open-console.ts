@@ -31,7 +31,10 @@ export async function openConsole(address: Address, { source, cluster, log }: Co
   ]);
   await using run = new AsyncDisposableStack();
   const views = run.use(new Views(source, cluster === null ? 'files' : 'cluster'));
-  const signIn = cluster === null ? new LinkSignIn() : run.use(new TokenSignIn(cluster.access, cluster.proxyNamespace));
+  const signIn =
+    cluster === null
+      ? new LinkSignIn()
+      : run.use(new TokenSignIn(cluster.access, cluster.proxyNamespace, source.control.compiling.kinds));
   const server = run.use(
     await startConsoleServer({ address, signIn, answer: views.answer, log }).catch((error: Error) => {
       throw new Error(`cannot open the console (${error.message}); set another address with --console`, {

@@ -3,18 +3,19 @@
 
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Sample } from '#proxy/process/metrics.ts';
+import type { FleetContext } from '#operator/extension.ts';
 import { datedReader } from '#operator/loop/dated.ts';
 import { registerFleetMetrics } from '#operator/peers/fleet-metrics.ts';
 import { FleetSharing } from '#operator/peers/fleet-sharing.ts';
 import type { Peers } from '#operator/peers/peers.ts';
 import type { StreamDoor } from '#operator/publish/door.ts';
+import type { Identity } from '#operator/publish/identity/identity.ts';
 import { registerPushMetrics } from '#operator/publish/push-metrics.ts';
 import { startPushServer, type PushServer } from '#operator/publish/server.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import type { Control } from './control.ts';
 import type { OperatorKit } from './kit.ts';
-import { followIdentity, type Identity } from './open-identity.ts';
-import { openMeshIdentity } from './open-mesh-identity.ts';
+import { followIdentity } from './open-identity.ts';
 import { openPeers, openYielding, type Replica } from './open-replicas.ts';
 
 export interface FleetKit extends OperatorKit {
@@ -62,20 +63,20 @@ export function joinFleet(settings: OperatorSettings, kit: FleetKit): Fleet {
 /** Resolves when proxies can connect. */
 export async function openPush(
   settings: OperatorSettings,
-  { doors, yields }: Fleet,
+  { yields }: Fleet,
+  { verifier, handlers }: FleetContext['push'],
   kit: FleetKit,
 ): Promise<PushServer> {
   const { identity, metrics, log, run } = kit;
-  const { sessions, store } = kit.control;
-  const mesh = openMeshIdentity(settings, { ...kit, store });
+  const { sessions } = kit.control;
   const push = run.use(
     await startPushServer({
       address: settings.listen,
       certificate: () => identity.authority.issue(identity.names),
-      verifier: mesh.verifier,
+      verifier,
       sessions,
       unready: yields,
-      doors: new Map([...doors, ...mesh.doors]),
+      doors: handlers,
       log,
     }),
   );

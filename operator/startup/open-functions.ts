@@ -1,38 +1,94 @@
-// Sets up revisions, workloads and cron triggers of functions. The control plane starts them, because they need its store and
-// its status table.
+// Starts the revisions, workloads and cron triggers of functions, and without a cluster their runner.
 
 import type { FleetState } from '#proxy/contract/fleet-topics.ts';
 import { allFunctions, runnerAudience } from '#proxy/contract/function-unit.ts';
+import type { ConnectSettings } from '#proxy/primitives/connect-policy.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { systemClock } from '#proxy/process/clock.ts';
-import type { IngressOptions } from '#operator/compile/ingress/options.ts';
+import { flagOf } from '#proxy/process/flags.ts';
+import { type IngressOptions, ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import type { Running, StartContext } from '#operator/extension.ts';
 import type { Gateway } from '#operator/functions/addresses.ts';
 import { ClusterBackend } from '#operator/functions/cluster.ts';
 import { folderBackend } from '#operator/functions/folder.ts';
-import { Functions, type FunctionsKit } from '#operator/functions/functions.ts';
+import { Functions } from '#operator/functions/functions.ts';
 import { registerFunctionMetrics, registerScalingMetrics } from '#operator/functions/metrics.ts';
 import { watchReadyProxies } from '#operator/functions/ready-proxies.ts';
-import { soleLeadership } from '#operator/kubernetes/leadership.ts';
-import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
-import { compilerOptionsOf } from '#operator/settings/compiler.ts';
-import { ingressOptionsOf } from '#operator/settings/ingress.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
-import type { Store } from '#operator/store/store.ts';
-import type { OperatorKit } from './kit.ts';
-
-export type StartFunctions = (store: Store, refresh: (keys: readonly string[]) => void) => Functions;
-
-export interface OpenFunctions {
-  readonly start: StartFunctions;
-  /** Connects them to the reports of proxies and runners. */
-  readonly follow: (sharing: FleetSharing) => void;
-}
+import { ChildRunner } from '#operator/runner/child.ts';
 
 const mostWorkers = 100_000;
 
+export function startFunctions(context: StartContext): Running {
+  const { settings, compiling, cluster, proxy, store, sessions, leadership, refresh, env, log, run } = context;
+  const { podNamespace, release, functionNamespaces: namespaces, functionRuntimes: runtimes } = settings;
+  const ingress = compiling.ingress ?? ingressOfFiles;
+  const gateway =
+    proxy === null ? gatewayOf(ingress, settings.functionGateway) : gatewayOf(ingress, '127.0.0.1', proxy.portOffset);
+  const runners = new Map<string, FleetState['values']>();
+  const workers = (namespace: string, revision: string): number | null => {
+    const reported = runners.get(cluster === null ? allFunctions : runnerAudience(namespace));
+    if (reported === undefined) return null;
+    // A tenant's runner can report any number, and the API server would refuse a status with it.
+    return Math.min(mostWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
+  };
+  const shared = { leadership, clock: systemClock, log };
+  const common = { ...shared, compiling, gateway, workers, refresh, objectOf: (key: string) => store.get(key) };
+  let backend: ClusterBackend | null = null;
+  let child: ChildRunner | null = null;
+  let functions: Functions;
+
+  if (cluster === null) {
+    const folder = { published: () => [], stored: () => undefined, wallClock: () => Date.now() };
+    functions = run.use(new Functions({ ...common, ...folder, backend: (kit) => folderBackend(store, kit) }));
+    child = run.use(
+      new ChildRunner({ env, argv: proxy === null ? [] : policyFlags(proxy), sessions, store, log, release }),
+    );
+  } else {
+    const { client, source, addresses } = cluster;
+    const scales = namespaces.length > 0 && runtimes.includes('container') && podNamespace !== '';
+    const proxies = scales
+      ? run.use(watchReadyProxies({ namespace: podNamespace, name: `${release}-proxy` }, { ...shared, client }))
+      : null;
+    const uidOf = (key: string): string | undefined => source.observed(key)?.uid;
+    const own = {
+      client,
+      namespaces,
+      runtimes,
+      uidOf,
+      readyProxies: () => proxies?.count() ?? 0,
+      random: () => Math.random(),
+    };
+    functions = run.use(
+      new Functions({
+        ...common,
+        backend: (given) => (backend = new ClusterBackend({ ...shared, ...own, ...given })),
+        published: () => addresses.addresses.map((each) => ('ip' in each ? each.ip : each.hostname)),
+        stored: (key) => source.observed(key)?.status,
+        wallClock: () => client.serverClock.now(),
+      }),
+    );
+    run.defer(addresses.onChange(() => functions.changed()));
+  }
+
+  return {
+    status: functions,
+    published: (delta) => child?.published(delta),
+    open({ metrics, fleet }) {
+      if (fleet === null) return;
+      registerFunctionMetrics(metrics, functions);
+      if (backend !== null) registerScalingMetrics(metrics, backend.scaling);
+      fleet.sharing.listens('functions', (report) => backend?.scaling.hear(report));
+      fleet.sharing.listens('runners', (report) => {
+        if (sameValue(runners.get(report.fleet), report.values)) return;
+        runners.set(report.fleet, report.values);
+        functions.changed();
+      });
+    },
+  };
+}
+
 /** `host`: where the proxies are, or ``. `offset`: what they add to their ports. */
-export function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
+function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
   const { http, https, publicHttps, private: port, privateHost } = ingress;
   const inside = privateHost === '' ? { host, port: (port ?? 0) + offset } : { host: privateHost, port: 80 };
   return {
@@ -44,79 +100,12 @@ export function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Ga
   };
 }
 
-type FolderKit = Pick<FunctionsKit, 'gateway' | 'compiling' | 'log'> & Partial<Pick<FunctionsKit, 'workers'>>;
-
-export function functionsOfFolder(given: FolderKit): StartFunctions {
-  return (store, refresh) =>
-    new Functions({
-      workers: () => null,
-      ...given,
-      refresh,
-      objectOf: (key) => store.get(key),
-      backend: (kit) => folderBackend(store, kit),
-      published: () => [],
-      stored: () => undefined,
-      leadership: soleLeadership,
-      clock: systemClock,
-      wallClock: () => Date.now(),
-    });
-}
-
-export function openFunctions(settings: OperatorSettings, kit: OperatorKit, writing?: StatusWriting): OpenFunctions {
-  const { client, cluster, leadership, metrics, log, run } = kit;
-  const { podNamespace, release, functionNamespaces: namespaces, functionRuntimes: runtimes } = settings;
-  const gateway = gatewayOf(ingressOptionsOf(settings), settings.functionGateway);
-  const compiling = compilerOptionsOf(settings);
-  const runners = new Map<string, FleetState['values']>();
-  const workers = (namespace: string, revision: string): number | null => {
-    const reported = runners.get(client === null ? allFunctions : runnerAudience(namespace));
-    if (reported === undefined) return null;
-    // A tenant's runner can report any number, and the API server would refuse a status with it.
-    return Math.min(mostWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
-  };
-  let functions: Functions | null = null;
-  let backend: ClusterBackend | null = null;
-
-  const create: StartFunctions = (store, refresh) => {
-    if (client === null || cluster === null)
-      return functionsOfFolder({ gateway, compiling, log, workers })(store, refresh);
-    const shared = { client, leadership, clock: systemClock, log };
-    const scales = namespaces.length > 0 && runtimes.includes('container') && podNamespace !== '';
-    const proxies = scales
-      ? run.use(watchReadyProxies({ namespace: podNamespace, name: `${release}-proxy` }, shared))
-      : null;
-    const uidOf = (key: string): string | undefined => cluster.observed(key)?.uid;
-    const own = { namespaces, runtimes, uidOf, readyProxies: () => proxies?.count() ?? 0, random: () => Math.random() };
-    return new Functions({
-      ...shared,
-      compiling,
-      gateway,
-      workers,
-      refresh,
-      objectOf: (key) => store.get(key),
-      backend: (given) => (backend = new ClusterBackend({ ...shared, ...own, ...given })),
-      published: () => writing?.addresses.addresses.map((each) => ('ip' in each ? each.ip : each.hostname)) ?? [],
-      stored: (key) => cluster.observed(key)?.status,
-      wallClock: () => client.serverClock.now(),
-    });
-  };
-
-  return {
-    start(store, refresh) {
-      const started = create(store, refresh);
-      functions = started;
-      registerFunctionMetrics(metrics, started);
-      if (backend !== null) registerScalingMetrics(metrics, backend.scaling);
-      if (writing !== undefined) run.defer(writing.addresses.onChange(() => started.changed()));
-      return started;
-    },
-    follow(sharing) {
-      sharing.listens('functions', (report) => backend?.scaling.hear(report));
-      sharing.listens('runners', ({ fleet, values }) => {
-        if (sameValue(runners.get(fleet), values)) return;
-        runners.set(fleet, values);
-        functions?.changed();
-      });
-    },
-  };
+/** The flags that give a runner the connect policy of a proxy. */
+function policyFlags(settings: ConnectSettings): string[] {
+  const { restrictUpstreams, allowUpstreams, refuseUpstreams = [], clusterNetworks = [] } = settings;
+  const stated = Object.entries({ allowUpstreams, refuseUpstreams, clusterNetworks }).filter(
+    ([, list]) => list.length > 0,
+  );
+  const lists = stated.map(([key, list]) => `${flagOf(key)}=${list.join(',')}`);
+  return restrictUpstreams ? ['--restrict-upstreams', ...lists] : lists;
 }

@@ -1,28 +1,39 @@
-// Sets up the Services of Gateways with addresses of their own, and their metric.
+// Starts what the Gateway API needs in a cluster: its status writer, and the Services of Gateways with their own addresses.
 
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Sample } from '#proxy/process/metrics.ts';
+import { gatewayFactsIn } from '#operator/compile/gateway-facts.ts';
+import { adoptedController } from '#operator/compile/gateway/options.ts';
+import { gatewayWriter } from '#operator/dialects/gateway-api/status/writer.ts';
+import type { Running, StartContext } from '#operator/extension.ts';
 import { stateOf } from '#operator/gateways/port-ledger.ts';
 import { GatewayServices } from '#operator/gateways/services.ts';
-import { ingressOptionsOf } from '#operator/settings/ingress.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { OperatorKit } from './kit.ts';
+import type { ApiClient } from '#operator/kubernetes/client.ts';
 
-/** Undefined if the operator creates no Services. */
-export function openGateways(settings: OperatorSettings, kit: OperatorKit): GatewayServices | undefined {
-  const { client, leadership, metrics, log, run } = kit;
-  const { gatewayServices: options, podNamespace: namespace, release } = settings;
-  const { controller, adoptedController } = ingressOptionsOf(settings);
-  const controllers = [controller, adoptedController];
-  if (client === null || options === null) return undefined;
+export function startGateways({ settings, compiling, leadership, log, run }: StartContext, client: ApiClient): Running {
+  const { gatewayServices: options, ingressController: controllerName, podNamespace: namespace, release } = settings;
+  const names = { controllerName, adoptedController: adoptedController(compiling.gateways) };
+  if (options === null) return { writer: (deps) => gatewayWriter(deps, names) };
   const shared = { client, leadership, log, clock: systemClock, random: () => Math.random() };
+  const controllers = [controllerName, names.adoptedController];
   const services = run.use(new GatewayServices({ ...shared, options, namespace, release, controllers }));
-  metrics.gauge(
-    { name: 'easegress_operator_gateway_ports', help: 'Ports on the proxies that Gateways hold or have just freed.' },
-    () => {
-      const states = [...services.ledger.values()].map((holding) => stateOf(holding, client.serverClock.now()));
-      return ['held', 'quarantined'].map((state): Sample => [{ state }, states.filter((s) => s === state).length]);
+  return {
+    writer: (deps) => gatewayWriter(deps, { ...names, ownAddresses: services }),
+    compiled(delta) {
+      const facts = gatewayFactsIn(delta);
+      if (facts.size > 0) services.take(facts);
     },
-  );
-  return services;
+    open({ metrics }) {
+      metrics.gauge(
+        {
+          name: 'easegress_operator_gateway_ports',
+          help: 'Ports on the proxies that Gateways hold or have just freed.',
+        },
+        () => {
+          const states = [...services.ledger.values()].map((holding) => stateOf(holding, client.serverClock.now()));
+          return ['held', 'quarantined'].map((state): Sample => [{ state }, states.filter((s) => s === state).length]);
+        },
+      );
+    },
+  };
 }

@@ -3,31 +3,20 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
+import { anyService } from '#proxy/contract/sidecar.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
-import { systemClock } from '#proxy/process/clock.ts';
-import { openAuthority, type Authority } from '#operator/publish/identity/authority.ts';
-import { openClusterIdentity, type ClusterIdentity } from '#operator/publish/identity/cluster-identity.ts';
+import { openAuthority } from '#operator/publish/identity/authority.ts';
+import { openClusterIdentity } from '#operator/publish/identity/cluster-identity.ts';
 import { registerIdentityMetrics } from '#operator/publish/identity/identity-metrics.ts';
+import type { Identity } from '#operator/publish/identity/identity.ts';
 import { tokenFileVerifier } from '#operator/publish/identity/token-file.ts';
-import { anyService } from '#operator/publish/mesh-identity/mesh-verifier.ts';
 import type { PushServer } from '#operator/publish/server.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
-import type { IdentityVerifier } from '#operator/publish/verifier.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
-
-export interface Identity {
-  readonly authority: Authority;
-  readonly verifier: IdentityVerifier;
-  /** For the tokens of sidecars. It does not know their services. */
-  readonly sidecars: IdentityVerifier;
-  /** What only a cluster has; null elsewhere. */
-  readonly cluster: ClusterIdentity | null;
-  /** Names in the server certificate, beside the authority's own. */
-  readonly names: readonly string[];
-}
 
 export interface IdentityKit {
   /** Null = objects are files. */

@@ -1,54 +1,81 @@
-// Opens the root of the mesh and the signing of certificates, and lets sidecars onto the push port. Called by open-fleet.ts.
+// Starts what sidecars need from the operator: access to the push port, certificates, and either their injection into Pods
+// or a place to announce themselves.
 
 import { signingPath } from '#proxy/contract/mesh-identity.ts';
 import { systemClock } from '#proxy/process/clock.ts';
-import type { Sample } from '#proxy/process/metrics.ts';
-import type { StreamDoor } from '#operator/publish/door.ts';
+import type { Sample, Metrics } from '#proxy/process/metrics.ts';
+import { inject } from '#operator/admission/injection/inject.ts';
+import type { Verdict } from '#operator/admission/review.ts';
+import type { FleetContext, Running, OpenContext, StartContext } from '#operator/extension.ts';
+import type { Identity } from '#operator/publish/identity/identity.ts';
 import { folderMeshRoot } from '#operator/publish/mesh-identity/folder-root.ts';
 import { clusterMeshRoot, type MeshRoot } from '#operator/publish/mesh-identity/mesh-root.ts';
 import { meshVerifier } from '#operator/publish/mesh-identity/mesh-verifier.ts';
 import { signingDoor } from '#operator/publish/mesh-identity/signing-door.ts';
-import type { IdentityVerifier } from '#operator/publish/verifier.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { Store } from '#operator/store/store.ts';
-import type { OperatorKit } from './kit.ts';
+import { openInstances } from '#operator/sidecars/open-instances.ts';
 import { meshAccounts } from './mesh-accounts.ts';
-import type { Identity } from './open-identity.ts';
 
-interface MeshIdentityKit extends OperatorKit {
-  readonly identity: Identity;
-  readonly store: Store;
+export function startMesh(context: StartContext): Running {
+  const { settings, cluster, log } = context;
+  const { meshSidecar: options, className } = settings;
+  return {
+    async open(opening) {
+      const { fleet, metrics } = opening;
+      if (fleet === null) return;
+      if (cluster === null) await openInstances(settings.stateDir, { ...opening, log });
+      admitSidecars(context, opening, fleet);
+      if (options === null) return;
+      const counted = injectionCounter(metrics);
+      fleet.webhook.inject = (request) =>
+        counted(inject(request, { options, className, ca: fleet.identity.authority.certificate }));
+    },
+  };
 }
 
-export interface MeshIdentity {
-  /** For the push stream. */
-  readonly verifier: IdentityVerifier;
-  readonly doors: readonly (readonly [path: string, door: StreamDoor])[];
-}
-
-export function openMeshIdentity(settings: OperatorSettings, kit: MeshIdentityKit): MeshIdentity {
-  const { identity, client, store, metrics, log, run } = kit;
-  if (settings.kubernetes && !settings.mesh) return { verifier: identity.verifier, doors: [] };
+function admitSidecars(context: StartContext, { metrics, run }: OpenContext, { identity, push }: FleetContext): void {
+  const { settings, cluster, store, log } = context;
   const accountsOf = meshAccounts(store, settings.className);
-  const verifier = meshVerifier({ others: identity.verifier, sidecars: identity.sidecars, accountsOf });
+  push.verifier = meshVerifier({ others: push.verifier, sidecars: identity.sidecars, accountsOf });
   const door = signingDoor({
-    verifier,
-    root: run.use(openRoot(settings, kit)),
+    verifier: push.verifier,
+    root: run.use(openRoot(context, identity)),
     operatorCa: () => identity.authority.certificate,
     lifetimeMs: settings.meshCertificateLifetime,
-    now: () => client?.serverClock.now() ?? Date.now(),
+    now: () => cluster?.client.serverClock.now() ?? Date.now(),
     log,
   });
+  push.handlers.set(signingPath, door);
   metrics.counter(
     { name: 'easegress_operator_mesh_certificates_total', help: 'Requests for mesh certificates, by outcome.' },
     () => Object.entries(door.counts).map(([outcome, count]): Sample => [{ outcome }, count]),
   );
-  return { verifier, doors: [[signingPath, door]] };
 }
 
-function openRoot(settings: OperatorSettings, { identity, client, leadership, log }: MeshIdentityKit): MeshRoot {
+function openRoot({ settings, cluster, leadership, log }: StartContext, identity: Identity): MeshRoot {
   const { stateDir, podNamespace: namespace, release, meshCertificateLifetime: lifetimeMs } = settings;
-  if (client === null || identity.cluster === null) return folderMeshRoot(stateDir, lifetimeMs);
-  const options = { client, namespace, release, leadership, clock: systemClock, random: Math.random, log };
+  if (cluster === null || identity.cluster === null) return folderMeshRoot(stateDir, lifetimeMs);
+  const options = {
+    client: cluster.client,
+    namespace,
+    release,
+    leadership,
+    clock: systemClock,
+    random: Math.random,
+    log,
+  };
   return clusterMeshRoot(options, lifetimeMs);
+}
+
+/** Returns a function that counts a verdict on a Pod, and passes it on. */
+function injectionCounter(metrics: Metrics): (verdict: Verdict) => Verdict {
+  const counts = { injected: 0, unchanged: 0, denied: 0 };
+  metrics.counter(
+    { name: 'easegress_operator_sidecar_injections_total', help: 'Reviews of new Pods, by result.' },
+    () => Object.entries(counts).map(([verdict, n]): Sample => [{ verdict }, n]),
+  );
+  return (verdict) => {
+    if (verdict.errors.length > 0) counts.denied++;
+    else counts[(verdict.patch ?? []).length > 0 ? 'injected' : 'unchanged']++;
+    return verdict;
+  };
 }

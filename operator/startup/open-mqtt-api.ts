@@ -1,19 +1,19 @@
-// Opens the HTTP interface for MQTT in a cluster. Its code is only loaded if it is switched on.
+// Opens the HTTP interface for MQTT in a cluster.
 
+import { TokenSignIn } from '#operator/console/token-sign-in.ts';
+import type { OpenContext, StartContext } from '#operator/extension.ts';
 import { openCluster } from '#operator/kubernetes/open-cluster.ts';
-import type { OperatorSettings } from '#operator/settings/settings.ts';
-import type { Control } from './control.ts';
-import type { OperatorKit } from './kit.ts';
+import { startMqttServer } from '#operator/mqtt-api/server.ts';
+import type { Address } from '#operator/settings/optional-address.ts';
 
-export async function openMqttApi(settings: OperatorSettings, control: Control, kit: OperatorKit): Promise<void> {
-  const { mqttApi: address, kubeconfig, context, podNamespace } = settings;
-  if (address === null) return;
-  const { log, metrics, run } = kit;
-  const [{ startMqttServer }, { TokenSignIn }] = await Promise.all([
-    import('#operator/mqtt-api/server.ts'),
-    import('#operator/console/token-sign-in.ts'),
-  ]);
-  const signIn = run.use(new TokenSignIn(await openCluster(kubeconfig, process.env, Date.now, context), podNamespace));
+export async function openMqttApi(
+  address: Address,
+  context: StartContext,
+  { control, metrics, run }: OpenContext,
+): Promise<void> {
+  const { settings, compiling, env, log } = context;
+  const access = await openCluster(settings.kubeconfig, env, Date.now, settings.context);
+  const signIn = run.use(new TokenSignIn(access, settings.podNamespace, compiling.kinds));
   const { store, questions } = control;
   const server = run.use(
     await startMqttServer({ address, signIn, store, questions, log }).catch((error: Error) => {

@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Admin } from '#proxy/process/admin.ts';
 import { build } from '#proxy/process/build.ts';
+import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { Metrics } from '#proxy/process/metrics.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
@@ -12,7 +13,6 @@ import { newHolderIdentity, readHolder } from '#operator/kubernetes/holder.ts';
 import { soleLeadership, type Leadership } from '#operator/kubernetes/leadership.ts';
 import { readyAddresses, readyReplicas } from '#operator/kubernetes/live-replicas.ts';
 import { podHasEnded } from '#operator/kubernetes/pod-end.ts';
-import type { Identity } from './open-identity.ts';
 import { peerPath } from '#operator/peers/messages.ts';
 import { registerPeerMetrics } from '#operator/peers/peer-metrics.ts';
 import { startPeers, type Peers } from '#operator/peers/peers.ts';
@@ -20,9 +20,9 @@ import { QuestionClient } from '#operator/peers/question-client.ts';
 import { questionDoor } from '#operator/peers/question-door.ts';
 import { questionPath } from '#operator/peers/question-messages.ts';
 import { yieldWhenStalled } from '#operator/peers/yielding.ts';
-import { systemClock } from '#proxy/process/clock.ts';
 import type { FleetQuestions } from '#operator/publish/ask-fleet.ts';
 import type { StreamDoor } from '#operator/publish/door.ts';
+import type { Identity } from '#operator/publish/identity/identity.ts';
 import type { Sessions } from '#operator/publish/sessions.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 

@@ -4,12 +4,10 @@ import { access } from 'node:fs/promises';
 import { systemClock } from '#proxy/process/clock.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { editJudge } from '#operator/admission/edit-judge.ts';
-import type { CompilerOptions } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import { createApiClient, type ApiClient } from '#operator/kubernetes/client.ts';
 import { openCluster } from '#operator/kubernetes/open-cluster.ts';
 import { keepReach } from '#operator/kubernetes/reach-keeper.ts';
-import { nginxOptionsOf } from '#operator/settings/ingress.ts';
-import { servedKnativeClass } from '#operator/settings/knative.ts';
 import type { OperatorSettings } from '#operator/settings/settings.ts';
 import { fileSource } from '#operator/sources/files.ts';
 import { kubernetesSource, type KubernetesSource } from '#operator/sources/kubernetes.ts';
@@ -33,10 +31,11 @@ export async function openSource(
 }
 
 /** A missing mount must not be served as an empty folder: proxies would drop their configuration. */
-export async function folderSource(files: string, compiling?: CompilerOptions): Promise<ObjectSource> {
+export async function folderSource(files: string, compiling: CompilerOptions): Promise<ObjectSource> {
   try {
     await access(files);
-    const source = withNamedFiles(fileSource(files, { judge: editJudge(compiling) }), files);
+    const { kinds } = compiling;
+    const source = withNamedFiles(fileSource(files, { kinds, judge: editJudge(compiling) }), files, kinds);
     return withCompiledPolicies(source, 'all changes');
   } catch (error) {
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
@@ -59,26 +58,14 @@ export async function openClient(
   return client;
 }
 
-export function clusterSource(settings: OperatorSettings, client: ApiClient, log: Log): KubernetesSource {
-  const { namespace: namespaces, className, configMaps, defaultCertificate } = settings;
-  const random = (): number => Math.random();
-  const secrets = defaultCertificate === '' ? [] : [defaultCertificate];
-  const nginx = nginxOptionsOf(settings);
+export function clusterSource(compiling: CompilerOptions, client: ApiClient, log: Log): KubernetesSource {
+  const secrets = compiling.defaultCertificate === undefined ? [] : [compiling.defaultCertificate];
   return kubernetesSource({
     client,
-    namespaces,
-    className,
-    configMaps,
-    gatewayApi: settings.gatewayApi,
-    registries: settings.registries,
-    mqtt: settings.mqtt,
-    mesh: settings.mesh,
-    functionNamespaces: settings.functionNamespaces,
-    knativeClass: servedKnativeClass(settings),
+    reading: compiling,
     secrets,
-    nginx,
     clock: systemClock,
-    random,
+    random: () => Math.random(),
     log,
   });
 }

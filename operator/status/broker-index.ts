@@ -4,33 +4,38 @@
 import { brokerUnitName } from '#proxy/contract/broker-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
-import type { CompileDelta } from '#operator/compile/result.ts';
 import type { AckState } from './acks.ts';
+import { conditionsOf, type ConditionInput } from './conditions.ts';
+import type { StatusChange, Described, KindStatus } from './status.ts';
 
 const none: readonly Diagnostic[] = [];
 const message =
   'several proxies run this broker without a common store, so clients of one proxy get no messages from the others; set `store.redis`, or run one proxy';
 
-export class BrokerIndex {
+export class BrokerIndex implements KindStatus {
+  readonly kinds = ['MQTTProxy'];
   /** By unit. */
   private readonly states = new Map<string, 'suspended' | 'memory' | 'shared'>();
 
-  take({ upserts, removes }: CompileDelta): void {
+  take({ delta }: StatusChange): Iterable<string> {
+    const { upserts = [], removes = [] } = delta ?? {};
     for (const name of removes) this.states.delete(name);
     for (const { unit } of upserts) {
       if (unit.kind !== 'broker') continue;
       const { service } = unit.content;
       this.states.set(unit.name, service === null ? 'suspended' : service.redis === undefined ? 'memory' : 'shared');
     }
+    return [];
   }
 
-  /** Its unit only keeps the sessions, so the object is not programmed. */
-  isSuspended({ kind, namespace, name }: Origin): boolean {
-    return kind === 'MQTTProxy' && this.states.get(brokerUnitName(namespace, name)) === 'suspended';
+  /** The unit of a suspended broker only keeps the sessions, so the object is not programmed. */
+  describe(key: string, input: ConditionInput): Described | null {
+    const [, namespace = '', name = ''] = key.split('/');
+    if (this.states.get(brokerUnitName(namespace, name)) !== 'suspended') return null;
+    return { conditions: conditionsOf({ ...input, units: new Map() }) };
   }
 
   findings(object: Origin, { sessions }: AckState): readonly Diagnostic[] {
-    if (object.kind !== 'MQTTProxy') return none;
     const unit = brokerUnitName(object.namespace, object.name);
     if (this.states.get(unit) !== 'memory') return none;
     // A proxy that changes its operator has two sessions for a moment.

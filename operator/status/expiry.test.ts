@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Unit } from '#proxy/contract/units.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { createStatusTable, type StatusTable } from './status.ts';
+import { type StatusTable } from './status.ts';
+import { createStatusTable } from '#test/support/extensions.ts';
 
 const day = 86_400_000;
 const end = Date.parse('2027-01-31T12:00:00Z');

@@ -2,7 +2,6 @@
 // being programmed for longer than a proxy is given to answer, and it is known who they are.
 
 import { describe, expect, it } from 'vitest';
-import { createCompiler } from '#operator/compile/compile.ts';
 import type { Session } from '#operator/publish/session.ts';
 import { Sessions } from '#operator/publish/sessions.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -10,7 +9,7 @@ import type { ToProxy } from '#proxy/contract/messages.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { silent } from '#test/support/push-operator.ts';
-import { createStatusTable } from './status.ts';
+import { createCompiler, createStatusTable } from '#test/support/extensions.ts';
 
 const hello = { type: 'hello' as const, build: 'b', version: '', digest: '0-0' };
 

@@ -1,8 +1,14 @@
 // The conditions of a ServiceMesh. It is run by sidecars, so the gateway's proxies say nothing about it.
 
 import { type Condition, type ConditionInput, conditionReasons, conditionsOf, holdsAny } from './conditions.ts';
+import type { KindStatus } from './status.ts';
 
-export function meshConditions(input: ConditionInput): readonly Condition[] {
+export const meshStatus: KindStatus = {
+  kinds: ['ServiceMesh'],
+  describe: (_key, input) => ({ conditions: meshConditions(input) }),
+};
+
+function meshConditions(input: ConditionInput): readonly Condition[] {
   const { units, acks } = input;
   if (units.size === 0 || acks.sessions.some((session) => holdsAny(session, units))) return conditionsOf(input);
   const { noProxy, unused } = conditionReasons;

@@ -11,6 +11,7 @@ const mostFindings = 10;
 export function printChanges(
   changed: ReadonlyMap<string, ObjectStatus | null>,
   locationOf: (key: string, path: string) => string = () => '',
+  summaryOf: (status: ObjectStatus) => string | null = () => null,
 ): string[] {
   return [...changed].map(([key, status]) => {
     if (status === null) return visible(`${titleOf(key)}: removed`);
@@ -18,7 +19,7 @@ export function printChanges(
       const location = locationOf(key, path);
       return location === '' ? '' : ` (${location})`;
     };
-    const state = registrySummary(status) ?? functionSummary(status) ?? (summary(status.conditions) || 'accepted');
+    const state = summaryOf(status) ?? (conditionsSummary(status.conditions) || 'accepted');
     const quoted = status.conditions.flatMap(
       ({ message }) => status.diagnostics.find((one) => message.startsWith(findingText(one))) ?? [],
     );
@@ -35,43 +36,8 @@ function furtherFindings({ diagnostics }: ObjectStatus, state: string, where: (p
   return further.length > shown.length ? [...shown, `and ${further.length - shown.length} more`] : shown;
 }
 
-/** Null for other kinds, and if nothing is known about the registry itself. */
-function registrySummary({ object, conditions, fields }: ObjectStatus): string | null {
-  const ready = conditions.find(({ type }) => type === conditionTypes.ready);
-  if (object.kind !== 'ServiceRegistry' || ready === undefined) return null;
-  const isOwn = ({ type }: Condition): boolean =>
-    type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
-  const state = ready.reason === conditionReasons.unused ? 'not in use' : String(fields?.['state']);
-  const live = ready.message === '' ? 'live' : `live. ${ready.message}`;
-  const told = [
-    summary(conditions.filter(isOwn)),
-    ready.status === 'True' ? live : `${state} (${ready.reason}), ${ready.message}`,
-    ...conditions
-      .filter((each) => each !== ready && !isOwn(each) && each.status === 'False')
-      .map(({ type, reason, message }) => `not ${type.toLowerCase()} (${reason}), ${message}`),
-  ];
-  return told.filter((text) => text !== '').join('; ');
-}
-
-/** Null for other kinds. Leaves out the number of instances, or each change of it would be a line. */
-function functionSummary({ conditions, fields }: ObjectStatus): string | null {
-  const ready = conditions.find(({ type }) => type === conditionTypes.ready);
-  if (ready === undefined) return null;
-  const { url, latestReadyRevision: revision, state } = fields ?? {};
-  if (state === 'inactive') return 'stopped';
-  const own = conditions.filter(({ type }) => type === conditionTypes.accepted || type === conditionTypes.resolvedRefs);
-  const told = [summary(own)].filter((text) => text !== '');
-  const at = typeof url === 'string' ? ` at ${url}` : '';
-  if (ready.status === 'True') return [...told, `live${at}, revision ${String(revision)}`].join('; ');
-  if (own.every(({ status }) => status === 'True')) {
-    told.push(`${ready.status === 'False' ? `not ready (${ready.reason})` : 'deploying'}, ${ready.message}`);
-  }
-  if (typeof revision === 'string') told.push(`last ready revision: ${revision}`);
-  return told.join('; ');
-}
-
 /** The most important facts first: rejections, unresolved references, and whether the object runs. */
-function summary(conditions: readonly Condition[]): string {
+export function conditionsSummary(conditions: readonly Condition[]): string {
   const parts: string[] = [];
   for (const { type, status, reason, message } of conditions) {
     const told = message === '' ? '' : `, ${message}`;
@@ -92,5 +58,5 @@ function programmedText(status: Condition['status'], reason: string, told: strin
 
 function titleOf(key: string): string {
   const [kind = '', namespace = '', name = ''] = key.split('/');
-  return kind === 'GatewayClass' ? `${kind} ${name}` : `${kind} ${namespace}/${name}`;
+  return namespace === '' ? `${kind} ${name}` : `${kind} ${namespace}/${name}`;
 }

@@ -6,7 +6,7 @@ import { createStore, type Store } from '#operator/store/store.ts';
 import { diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { startReporter, type Reporter } from './reporter.ts';
-import { createStatusTable } from './status.ts';
+import { createStatusTable } from '#test/support/extensions.ts';
 
 const origin = { kind: 'Pipeline', namespace: 'default', name: 'a' };
 

@@ -61,7 +61,7 @@ export function startReporter(parts: ReporterParts): Reporter {
       postponed.delete(key);
     }
     if (changed.size > 0) cancel = timer(settleMs, tell);
-    const lines = [...fileLines(store, told), ...objectLines(objects, { store, told, edited })];
+    const lines = [...fileLines(store, told), ...objectLines(objects, { store, statuses, told, edited })];
     for (const line of lines.slice(0, mostLines)) print(line);
     if (lines.length > mostLines) print(`and ${lines.length - mostLines} more`);
   };
@@ -120,7 +120,12 @@ function awaitsProxies({ type, status, reason }: Condition): boolean {
 
 function objectLines(
   changed: ReadonlyMap<string, ObjectStatus | null>,
-  { store, told, edited }: { store: Store; told: Map<string, string>; edited: Set<string> },
+  {
+    store,
+    statuses,
+    told,
+    edited,
+  }: { store: Store; statuses: StatusTable; told: Map<string, string>; edited: Set<string> },
 ): string[] {
   const lines: string[] = [];
   const byKey = [...changed].toSorted(([a], [b]) => (a < b ? -1 : 1));
@@ -132,8 +137,10 @@ function objectLines(
     byKey.length > mostLines ? byKey.toSorted(([, a], [, b]) => Number(isFaulty(b)) - Number(isFaulty(a))) : byKey;
   for (const [key, status] of ordered) {
     const object = store.get(key);
-    const [line = ''] = printChanges(new Map([[key, status]]), (_, path) =>
-      object === undefined ? '' : locationOf(object, path),
+    const [line = ''] = printChanges(
+      new Map([[key, status]]),
+      (_, path) => (object === undefined ? '' : locationOf(object, path)),
+      (one) => statuses.summaryOf(one),
     );
     const anew = edited.delete(key);
     if ((told.get(key) === line && !anew) || (status === null && !told.has(key))) continue;

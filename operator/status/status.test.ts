@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { diagnostic } from '#proxy/contract/diagnostics.ts';
-import { createCompiler } from '#operator/compile/compile.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import type { AckState, SessionAcks } from './acks.ts';
 import { printChanges } from './print.ts';
-import { createStatusTable, type ObjectStatus } from './status.ts';
+import { type ObjectStatus } from './status.ts';
+import { createCompiler, createStatusTable } from '#test/support/extensions.ts';
 
 const object = (kind: string, name: string, spec: Record<string, unknown>, generation = 1): RawObject => ({
   kind,

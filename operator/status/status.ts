@@ -5,25 +5,20 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/primitives/same-value.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
 import { type AckState, noAcks } from './acks.ts';
 import { BackendIndex } from './backend-index.ts';
-import { BrokerIndex } from './broker-index.ts';
 import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
-import type { GatewayApiStatus } from './gateway/describe.ts';
-import { FactsIndex } from './gateway/facts-index.ts';
-import { meshConditions } from './mesh.ts';
 import { UnitIndex } from './unit-index.ts';
 
+/** An extension can declare a further field for its writer. */
 export interface Described {
   readonly conditions: readonly Condition[];
   /** The rest of `status`, for kinds that have more than conditions. Null = not known yet, so nothing is written. */
   readonly fields?: Readonly<Record<string, unknown>> | null;
-  /** For objects of the Gateway API that are ours. `conditions` is then a summary. */
-  readonly gatewayApi?: GatewayApiStatus;
 }
 
 export interface ObjectStatus extends Described {
@@ -31,13 +26,26 @@ export interface ObjectStatus extends Described {
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** Computes the status of a kind that depends on more than findings and acks. */
+/** Computes the status of kinds that depend on more than findings and acks. */
 export interface KindStatus {
-  readonly kind: string;
-  /** Sees the changes of all kinds. Returns the keys of its objects that they affect. */
-  take(objects: readonly ObjectChange[]): Iterable<string>;
-  /** `previous` only has the stored conditions. Null = the usual conditions. */
-  describe(key: string, input: ConditionInput): Described | null;
+  readonly kinds: readonly string[];
+  /** Sees the changes of all kinds. Returns the keys of its own objects that they affect. */
+  take?(change: StatusChange): Iterable<string>;
+  /** Findings that depend on the proxies. */
+  findings?(object: ObjectKey, acks: AckState): readonly Diagnostic[];
+  /** `stored` are the conditions in the API server. Returns null for the usual conditions. */
+  describe(key: string, input: ConditionInput, stored: readonly Condition[]): Described | null;
+  /** The line that the operator prints for an object. Returns null for the usual one. */
+  summary?(status: ObjectStatus): string | null;
+}
+
+export interface StatusTableOptions {
+  readonly kinds: Kinds;
+  readonly statuses: readonly KindStatus[];
+  /** Milliseconds since 1970. */
+  readonly now: () => number;
+  /** An object's stored conditions, whichever replica wrote them. Default: none. */
+  readonly stored?: (key: string) => readonly Condition[];
 }
 
 /** What happened since the last update. All parts belong to one moment. */
@@ -57,6 +65,8 @@ export interface StatusTable {
   /** Statuses that changed, by object key in order; null = the object is gone. */
   update(change: StatusChange): ReadonlyMap<string, ObjectStatus | null>;
   readonly all: ReadonlyMap<string, ObjectStatus>;
+  /** Null if the kind has no line of its own. */
+  readonly summaryOf: (status: ObjectStatus) => string | null;
   /** Whether anything but live units was compiled from the object. */
   hasUnits(key: string): boolean;
   /** Whether proxies run the object's units as they are now, which Programmed need not say, with endpoints for each backend. */
@@ -74,21 +84,14 @@ interface Entry {
   diagnostics: readonly Diagnostic[];
 }
 
-const nothingBefore = (): readonly Condition[] => [];
-
-/** `now`: milliseconds since 1970. `stored`: an object's stored conditions, whichever replica wrote them. */
-export function createStatusTable(
-  now: () => number,
-  stored: (key: string) => readonly Condition[] = nothingBefore,
-  ...specials: readonly KindStatus[]
-): StatusTable {
+export function createStatusTable(options: StatusTableOptions): StatusTable {
+  const { kinds, now, stored = () => [] } = options;
+  const byKind = new Map(options.statuses.flatMap((each) => each.kinds.map((kind) => [kind, each] as const)));
   const backends = new BackendIndex();
   const expiry = new ExpiryWatch(now);
-  const brokers = new BrokerIndex();
   const entries = new Map<string, Entry>();
   const idle = new Set<string>();
   const units = new UnitIndex();
-  const facts = new FactsIndex();
   const statuses = new Map<string, ObjectStatus>();
   let acks: AckState = noAcks;
 
@@ -106,7 +109,7 @@ export function createStatusTable(
         continue;
       }
       const { kind, namespace, name, generation } = change.object;
-      if (resourceKindsByName.get(kind)?.status === undefined) continue;
+      if (kinds.get(kind)?.status === undefined) continue;
       const key = keyOf(change.object);
       entryOf(key, { kind, namespace, name }).generation = generation;
       dirty.add(key);
@@ -116,7 +119,6 @@ export function createStatusTable(
   const takeDelta = (delta: CompileDelta, dirty: Set<string>): void => {
     units.take(delta, dirty);
     backends.take(delta);
-    brokers.take(delta);
     expiry.take(delta, dirty);
     for (const [key, isIdle] of delta.idle ?? []) {
       if (isIdle) idle.add(key);
@@ -137,12 +139,12 @@ export function createStatusTable(
     }
     for (const unit of acked) {
       for (const key of units.objectsOf(unit)) dirty.add(key);
-      for (const key of facts.gatewaysOn(unit)) dirty.add(key);
     }
   };
 
   return {
     all: statuses,
+    summaryOf: (status) => byKind.get(status.object.kind)?.summary?.(status) ?? null,
     hasUnits: (key) => units.unitsOf(key).size > 0,
     reached(key) {
       const wanted = units.unitsOf(key);
@@ -157,12 +159,12 @@ export function createStatusTable(
       const current = sessions.every((session) => !session.quarantined && runsAll(session, wanted));
       return current && backends.reached(wanted.keys(), { sessions });
     },
-    update({ objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] }) {
-      const dirty = new Set([...stale, ...specials.flatMap((each) => [...each.take(objects)])]);
+    update(change) {
+      const { objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] } = change;
+      const dirty = new Set([...stale, ...options.statuses.flatMap((each) => [...(each.take?.(change) ?? [])])]);
       acks = newAcks ?? acks;
       takeObjects(objects, dirty);
       if (delta !== undefined) takeDelta(delta, dirty);
-      facts.take(objects, delta, dirty);
       takeAcked(acked, dirty);
       if (clock) expiry.look(dirty);
       const changed = new Map<string, ObjectStatus | null>();
@@ -174,20 +176,16 @@ export function createStatusTable(
           continue;
         }
         const { key: object, generation } = entry;
-        const timely = [...expiry.findings(key), ...brokers.findings(object, acks)];
+        const special = byKind.get(object.kind);
+        const timely = [...expiry.findings(key), ...(special?.findings?.(object, acks) ?? [])];
         const diagnostics =
           timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
         // A non-leader knows less about the fleet than the leader recorded in the object.
-        const previous = [...(before?.conditions ?? []), ...stored(key)];
-        const wanted = brokers.isSuspended(object) ? new Map<string, null>() : units.unitsOf(key);
-        const input = { generation, diagnostics, units: wanted, idle: idle.has(key), acks, previous };
-        const special = specials.find(({ kind }) => kind === object.kind);
-        const own =
-          special !== undefined
-            ? special.describe(key, { ...input, previous: stored(key) })
-            : facts.describe(key, input);
-        const usual = object.kind === 'ServiceMesh' ? meshConditions : conditionsOf;
-        const status: ObjectStatus = { object, diagnostics, ...(own ?? { conditions: usual(input) }) };
+        const written = stored(key);
+        const previous = [...(before?.conditions ?? []), ...written];
+        const input = { generation, diagnostics, units: units.unitsOf(key), idle: idle.has(key), acks, previous };
+        const described = special?.describe(key, input, written) ?? { conditions: conditionsOf(input) };
+        const status: ObjectStatus = { object, diagnostics, ...described };
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);
         changed.set(key, status);
@@ -198,12 +196,9 @@ export function createStatusTable(
 }
 
 function sameStatus(a: ObjectStatus, b: ObjectStatus): boolean {
-  return (
-    a.diagnostics === b.diagnostics &&
-    sameConditions(a.conditions, b.conditions) &&
-    sameValue(a.fields, b.fields) &&
-    sameValue(a.gatewayApi, b.gatewayApi)
-  );
+  const { object: _a, diagnostics, conditions, ...rest } = a;
+  const { object: _b, diagnostics: otherDiagnostics, conditions: otherConditions, ...otherRest } = b;
+  return diagnostics === otherDiagnostics && sameConditions(conditions, otherConditions) && sameValue(rest, otherRest);
 }
 
 function sameConditions(a: readonly Condition[], b: readonly Condition[]): boolean {

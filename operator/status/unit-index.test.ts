@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { createCompiler } from '#operator/compile/compile.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { UnitIndex } from './unit-index.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 describe('an Ingress', () => {
   it('answers for the port as long as one of its hosts is served there', () => {

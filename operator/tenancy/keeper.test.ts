@@ -3,12 +3,11 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { logTo } from '#proxy/process/log.ts';
-import { type CompileChange, type CompilerOptions, createCompiler } from '#operator/compile/compile.ts';
+import { type CompileChange } from '#operator/compile/compile.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import { hostRecordKind, shardOf } from '#operator/compile/tenancy/record.ts';
 import { noNginxClass } from '#operator/nginx/options.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { conditionsOf } from '#operator/status/conditions.ts';
 import { noAcks } from '#operator/status/acks.ts';
 import { FakeClock } from '#test/support/fake-clock.ts';
@@ -19,13 +18,14 @@ import { fc } from '#test/support/property.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { HostKeeper } from './keeper.ts';
 import { planShard, shardBytes, shardNames } from './shard.ts';
+import { createCompiler, type TestOptions, readDocument } from '#test/support/extensions.ts';
 
 const minute = 60_000;
 const options = {
   portMode: 'files',
   tenancy: 'strict',
   ingress: { ...ingressOfFiles, nginx: { ...noNginxClass, className: 'nginx', config: {} } },
-} satisfies CompilerOptions;
+} satisfies TestOptions;
 const read = (document: object): RawObject[] => [...readDocument(document, '').objects];
 
 /** A stored text per shard, which outlives the operators of a test. */

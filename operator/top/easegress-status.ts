@@ -1,21 +1,23 @@
 // The status of objects in the format of Easegress's `GET /status/objects`. The figures of all proxies are merged, so
 // there is one member.
 
+import { figureId, mostNames } from '#proxy/contract/traffic.ts';
+import type { AnyUnit } from '#proxy/contract/units.ts';
 import { sumFigures, type Figures } from '#operator/figures/figures.ts';
 import { readFigures } from '#operator/figures/read-figures.ts';
 import type { AskFleet } from '#operator/publish/ask-fleet.ts';
+import type { ReadOptions, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import type { Store } from '#operator/store/store.ts';
-import { figureId, mostNames } from '#proxy/contract/traffic.ts';
-import type { AnyUnit } from '#proxy/contract/units.ts';
 import { faultIn } from './fault.ts';
 import { pathPattern, unitOf, type Units } from './names.ts';
 
 export interface StatusSources {
   readonly askFleet: AskFleet;
   readonly compiler: { units(): Units };
+  readonly compiling: Pick<ReadOptions, 'kinds'>;
   readonly store: Pick<Store, 'get'>;
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
 }
@@ -63,7 +65,7 @@ export async function objectStatuses(
       ? { name: object.name, health: error, ...(await serverStatus(sources.askFleet, parts, error)) }
       : { health: error, filters: filterStatuses(parts) };
     result[`eg-traffic-${object.namespace}/${object.name}/${member}`] = {
-      spec: specOf(object),
+      spec: specOf(object, sources.compiling.kinds),
       status: { ...status, ...(warnings.size === 0 ? {} : { missing: [...warnings] }) },
       timestamp: Math.floor(Date.now() / 1000),
     };
@@ -168,8 +170,8 @@ function statOf(figures: Figures | null) {
   };
 }
 
-function specOf(object: RawObject): MemberStatus['spec'] {
+function specOf(object: RawObject, kinds: Kinds): MemberStatus['spec'] {
   // A redacted object has the fields of the original.
-  const { spec } = redactedObject(object) as { readonly spec: unknown };
+  const { spec } = redactedObject(object, kinds) as { readonly spec: unknown };
   return { ...(typeof spec === 'object' ? spec : {}), kind: object.kind, name: object.name };
 }

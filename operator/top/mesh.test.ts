@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { createCompiler } from '#operator/compile/compile.ts';
 import type { AskFleet } from '#operator/publish/ask-fleet.ts';
 import { manifest, object } from '#test/support/manifests.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
 import { readMesh } from './mesh.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 it('adds up the sidecars of the replicas, puts faults first, and says that a replica is missing', async () => {
   const compiler = createCompiler();

@@ -1,7 +1,6 @@
 // Incidents over simulated minutes: real meters count the requests, and `top` must say what a person would conclude.
 
 import { describe, expect, it } from 'vitest';
-import { createCompiler } from '#operator/compile/compile.ts';
 import type { AskFleet } from '#operator/publish/ask-fleet.ts';
 import type { FullQuery } from '#proxy/contract/traffic.ts';
 import { answerTraffic } from '#proxy/figures/answer-traffic.ts';
@@ -17,6 +16,7 @@ import { requestTo } from '#test/support/traffic.ts';
 import type { Problem } from './page.ts';
 import { readTop } from './read-top.ts';
 import { RecentChanges } from './recent-changes.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const listener = 'listener/default/127.0.0.1:80';
 const upstream = 'upstream/default/shop/proxy/pools[0]';

@@ -4,6 +4,7 @@
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { AnyUnit, Origin } from '#proxy/contract/units.ts';
 import { ipVersion } from '#proxy/primitives/ip.ts';
+import { claimingKinds, claimsByObject } from '#operator/commands/explain/host-claims.ts';
 import {
   askListeners,
   headerOf,
@@ -13,11 +14,11 @@ import {
   type ListenerAnswer,
   type LoadRouter,
   type Request,
+  publicPortsOf,
 } from '#operator/commands/explain/request.ts';
-import { claimingKinds, claimsByObject } from '#operator/commands/explain/host-claims.ts';
-import { publicPortsOf } from '#operator/commands/explain/public-ports.ts';
 import { routeFindings } from '#operator/commands/explain/route-findings.ts';
-import type { Compiler, CompilerOptions } from '#operator/compile/compile.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import { originsOf } from './origins.ts';
@@ -91,6 +92,7 @@ function answerOf(kit: WhyKit, answer: ListenerAnswer): WhyAnswer {
     routesOmitted: answer.routesOmitted,
     rivals: answer.rivals.map((owner) => ({ owner, objects: originsOf(units, [owner]) })),
     findings: routeFindings(answer, {
+      kinds: kit.compiling.kinds,
       units,
       objectOf: (key) => kit.store.get(key),
       findingsOf: (key) => findingsOf(kit, key),
@@ -104,7 +106,7 @@ function findingsOf({ statuses, compiler }: WhyKit, key: string): readonly Diagn
 }
 
 function claimsOf(kit: WhyKit, host: string): Why['claims'] {
-  const objects = claimingKinds.flatMap((kind) => kit.store.list(kind));
+  const objects = claimingKinds(kit.compiling.kinds).flatMap((kind) => kit.store.list(kind));
   const claims = claimsByObject(host, {
     objects,
     compiler: kit.compiling,

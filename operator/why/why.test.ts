@@ -4,9 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { startControl, type Control } from '#operator/startup/control.ts';
-import { folderSource } from '#operator/startup/open-source.ts';
 import { logTo } from '#proxy/process/log.ts';
+import { withDefaults } from '#operator/settings/settings.ts';
+import { type Control } from '#operator/startup/control.ts';
+import { startFolderControl } from '#operator/startup/folder-control.ts';
 import { hostRule, ingress, service } from '#test/support/ingress-manifests.ts';
 import { manifest } from '#test/support/manifests.ts';
 import { loadRouter } from '#test/support/router.ts';
@@ -39,7 +40,11 @@ beforeAll(async () => {
   ];
   writeFileSync(path.join(folder, 'all.yaml'), manifest(...objects));
   const log = logTo(() => undefined);
-  control = await startControl({ source: await folderSource(folder), log, print: () => undefined });
+  ({ control } = await startFolderControl(withDefaults({ files: folder }), {
+    proxy: null,
+    log,
+    print: () => undefined,
+  }));
 });
 
 afterAll(async () => {

@@ -4,7 +4,7 @@ import type { MemoryCacheSpec } from '#proxy/filters/memory-cache-schema.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { PoolCache } from './pool-cache.ts';
-import type { CacheStore } from './store.ts';
+import { type CacheStore, cacheStoreOf } from './store.ts';
 
 export class CacheOffer {
   private readonly spec: MemoryCacheSpec;
@@ -15,7 +15,7 @@ export class CacheOffer {
   constructor(spec: MemoryCacheSpec, scope: FilterScope) {
     this.spec = spec;
     this.scope = scope;
-    this.store = scope.cacheStore();
+    this.store = cacheStoreOf(scope);
   }
 
   /** `compresses`: the pool has `compression`. */

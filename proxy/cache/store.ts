@@ -97,3 +97,10 @@ export class CacheStore {
 export function ownerOf(unit: string): number {
   return sha256(unit).readInt32LE(0) || 1;
 }
+
+/** The pipeline only passes the store on, so its type is checked here. Call it while the filter is being built. */
+export function cacheStoreOf(scope: { cacheStore(): object }): CacheStore {
+  const store = scope.cacheStore();
+  if (store instanceof CacheStore) return store;
+  throw new TypeError('the data thread has no cache');
+}

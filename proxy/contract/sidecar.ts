@@ -69,3 +69,6 @@ export type InstanceReport = z.infer<typeof instanceReport>;
  * instance. The slice has one address and one port, which is that of the incoming listener.
  */
 export const announcedInstanceLabel = 'easegress.megaease.com/announced-instance';
+
+/** What a token of the token file may be if its line names no audience. */
+export const anyService = 'mesh/*';

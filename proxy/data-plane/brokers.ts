@@ -13,21 +13,9 @@ import { addressOf, portOf } from '#proxy/http/server-context.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { Peer } from '#proxy/mqtt/broker-types.ts';
 import type { ThreadLink } from '#proxy/mqtt/websocket/thread-link.ts';
-import type { Pipelines } from './pipelines.ts';
-import type { RunningBroker, RunningKit } from './running-broker.ts';
+import type { RunningBroker } from './running-broker.ts';
 import type { Staged } from './staged.ts';
-
-export interface ThreadGroupFacts {
-  /** Unique for each proxy, because several can share a process. */
-  readonly id: string;
-  readonly count: number;
-}
-
-interface BrokersKit extends Omit<RunningKit, 'slot'> {
-  readonly index: number;
-  readonly group: ThreadGroupFacts | undefined;
-  readonly pipelines: Pipelines;
-}
+import type { ThreadContext } from './thread-feature.ts';
 
 const unitPrefix = 'broker/';
 /** At shutdown, clients are disconnected over this time at most, so that they do not all reconnect at once. */
@@ -36,12 +24,12 @@ const longestFarewellMs = 5000;
 export class Brokers {
   /** By `namespace/name` of the MQTTProxy. Empty in all threads but the first. */
   readonly running = new Map<string, RunningBroker>();
-  private readonly kit: BrokersKit;
+  private readonly kit: ThreadContext;
   private readonly stopping = new Set<Promise<void>>();
   private links: readonly ThreadLink[] | null = null;
   private isDraining = false;
 
-  constructor(kit: BrokersKit) {
+  constructor(kit: ThreadContext) {
     this.kit = kit;
   }
 
@@ -77,6 +65,7 @@ export class Brokers {
   serviceOf(name: string): RawService {
     const key = name.slice(unitPrefix.length);
     return {
+      alpn: ['mqtt'],
       accept: (socket) => this.accept(key, socket, mqttPeerOf(socket)),
       release: (socket) => {
         // At shutdown, the broker tells its clients why they are disconnected.

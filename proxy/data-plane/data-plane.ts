@@ -2,7 +2,7 @@
 // running ones, then swaps them all at once. The cost depends on the size of the change, and unchanged units are not
 // touched.
 //
-//   prepare:  endpoints, certificates · upstreams, values ─▶ pipelines, brokers ─▶ rules ─▶ owners · listeners
+//   prepare:  endpoints, certificates · upstreams, values ─▶ pipelines, features ─▶ rules ─▶ owners · listeners
 //             (each unit fails alone)
 //   commit:   the same order, less what some thread rejected, then what was removed
 //
@@ -19,24 +19,24 @@ import {
   type Unit,
   type UnitKind,
 } from '#proxy/contract/units.ts';
-import { shareTexts, SharedTexts } from '#proxy/primitives/shared-texts.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
 import type { PipelineKit } from '#proxy/pipeline/pipeline.ts';
+import { shareTexts, SharedTexts } from '#proxy/primitives/shared-texts.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { threadCell, type SeriesPages } from '#proxy/process/series.ts';
+import { Tunnels } from '#proxy/requests/tunnels.ts';
+import { seriesKey } from '#proxy/threads/shared-memory.ts';
+import type { ServingPlane } from '#proxy/threads/thread-host.ts';
+import type { PrepareStep, ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
 import type { UpstreamKit } from '#proxy/upstream/kit.ts';
-import { Brokers, type ThreadGroupFacts } from './brokers.ts';
 import { Certificates } from './certificates.ts';
 import { Pipelines } from './pipelines.ts';
 import { Ports, type PortKit } from './ports.ts';
 import type { References } from './references.ts';
 import { Routes } from './routes.ts';
 import type { Staged } from './staged.ts';
-import type { ServingPlane } from '#proxy/threads/thread-host.ts';
-import { seriesKey } from '#proxy/threads/shared-memory.ts';
-import type { PrepareStep, ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
+import type { ThreadGroupFacts, ThreadFeature, ThreadPart } from './thread-feature.ts';
 import { isRejection, readUnit, rejectionOf } from './unit-door.ts';
-import { Tunnels } from '#proxy/requests/tunnels.ts';
 import { Upstreams } from './upstreams.ts';
 import { Values } from './values.ts';
 
@@ -48,6 +48,7 @@ export interface PlaneKit {
   /** Adds kinds to `pipeline.filters`, and returns the errors by kind. */
   readonly loadFilters: (kinds: readonly string[]) => Promise<ReadonlyMap<string, unknown>>;
   readonly port: PortKit;
+  readonly features?: readonly ThreadFeature[];
   /** Absent = this is the only data thread. */
   readonly group?: ThreadGroupFacts | undefined;
 }
@@ -64,13 +65,14 @@ interface Preparing {
   readonly mark: (unit: string) => void;
 }
 
-export function createDataPlane(kit: PlaneKit): ServingPlane & { readonly brokers: Brokers } {
+export function createDataPlane(kit: PlaneKit): ServingPlane {
   return new ThreadPlane(kit);
 }
 
 class ThreadPlane implements ServingPlane {
-  readonly brokers: Brokers;
+  readonly answers: NonNullable<ServingPlane['answers']>;
   private readonly kit: PlaneKit;
+  private readonly parts: readonly ThreadPart[];
   private readonly upstreams: Upstreams;
   private readonly values = new Values();
   private readonly pipelines: Pipelines;
@@ -91,14 +93,10 @@ class ThreadPlane implements ServingPlane {
       value: (name) => this.values.find(name),
       forwarder: (name, settings, outside) => this.upstreams.forwarder(name, settings, outside),
     });
-    const { log, group } = kit;
-    this.brokers = new Brokers({
-      log,
-      group,
-      index: kit.port.index,
-      outbound: kit.pipeline.outbound,
-      pipelines: this.pipelines,
-    });
+    const { log, group, features = [] } = kit;
+    const context = { log, group, index: kit.port.index, outbound: kit.pipeline.outbound, pipelines: this.pipelines };
+    this.parts = features.map((create) => create(context));
+    this.answers = Object.fromEntries(this.parts.flatMap(({ answers = {} }) => Object.entries(answers)));
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
     this.certificates = new Certificates((listener, host) => this.routes.ownerOf(listener, host));
     const { drainMs = 30_000, timer } = kit.port;
@@ -106,7 +104,7 @@ class ThreadPlane implements ServingPlane {
     this.ports = new Ports(kit.port, {
       tunnels: this.tunnels,
       backends: this.upstreams,
-      brokers: this.brokers,
+      serviceOf: (name, content) => this.parts.flatMap((part) => part.listener?.(name, content) ?? [])[0],
       certificates: this.certificates,
       hosts: (listener) => this.routes.table(listener),
       pipeline: (name) => this.pipelines.slots.find(name) ?? undefined,
@@ -216,12 +214,14 @@ class ThreadPlane implements ServingPlane {
   private *allStates(): Generator<UnitState> {
     yield* this.upstreams.states();
     yield* this.pipelines.states();
+    for (const part of this.parts) yield* part.states?.() ?? [];
   }
 
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
     const end = performance.now() + graceMs + deadlineMs;
-    const [, cut] = await Promise.all([this.brokers.drain(graceMs, deadlineMs), this.ports.drain(graceMs, deadlineMs)]);
-    await this.brokers.close();
+    const draining = Promise.all(this.parts.map(async (part) => part.drain?.(graceMs, deadlineMs)));
+    const [, cut] = await Promise.all([draining, this.ports.drain(graceMs, deadlineMs)]);
+    for (const part of this.parts) await part.close?.();
     if (!(await this.pipelines.flush(Math.max(0, end - performance.now()))))
       this.kit.log.warn({ deadlineMs }, 'the deadline has passed; messages that filters had queued are lost');
     this.upstreams.dispose();
@@ -260,7 +260,12 @@ class ThreadPlane implements ServingPlane {
         else change.staged.set(unit.name, staged);
       });
     }
-    for (const unit of ofKind(change, 'broker')) late.push(this.stageLater(change, unit, this.brokers.prepare(unit)));
+    for (const part of this.parts) {
+      for (const unit of change.units) {
+        const building = part.prepare?.(unit) ?? null;
+        if (building !== null) late.push(this.stageLater(change, unit, building));
+      }
+    }
     if (late.length > 0) await Promise.all(late);
   }
 
@@ -316,7 +321,7 @@ class ThreadPlane implements ServingPlane {
 
   private remove(name: string): void {
     this.unrefer(name);
-    this.brokers.remove(name);
+    for (const part of this.parts) part.remove?.(name);
     this.pipelines.remove(name);
     this.upstreams.remove(name);
     this.values.remove(name);

@@ -16,26 +16,26 @@ import type { AddressPlaces } from '#proxy/listeners/address-places.ts';
 import type { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { figuresOf, RequestCount } from '#proxy/listeners/figures.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
+import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { HostTlsSource } from '#proxy/listeners/tls-dispatcher.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import type { Log } from '#proxy/process/log.ts';
+import type { RequestObserver } from '#proxy/records/record.ts';
+import type { DescribeFailure, PortState, ShedRequest } from '#proxy/requests/listener-runtime.ts';
+import { createRequestHandler } from '#proxy/requests/request.ts';
+import type { Tunnels } from '#proxy/requests/tunnels.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { bindRejection } from '#proxy/threads/bind-rejection.ts';
-import type { Brokers } from './brokers.ts';
+import { blockOf, connectionsKey } from '#proxy/threads/shared-memory.ts';
+import type { BindAddress, SharedBlock } from '#proxy/threads/thread-messages.ts';
+import type { Tracing } from '#proxy/tracing/tracing.ts';
 import type { Certificates } from './certificates.ts';
 import { connectionRecord } from './connection-record.ts';
 import { type Backends, ServiceRoute } from './passthrough-route.ts';
 import type { PortTls } from './port-tls.ts';
-import type { RequestObserver } from '#proxy/records/record.ts';
-import type { DescribeFailure, PortState, ShedRequest } from '#proxy/requests/listener-runtime.ts';
-import { createRequestHandler } from '#proxy/requests/request.ts';
 import type { Hosts } from './routes.ts';
-import { blockOf, connectionsKey } from '#proxy/threads/shared-memory.ts';
 import type { Staged } from './staged.ts';
-import type { BindAddress, SharedBlock } from '#proxy/threads/thread-messages.ts';
-import type { Tunnels } from '#proxy/requests/tunnels.ts';
-import type { Tracing } from '#proxy/tracing/tracing.ts';
 
 /** Returns a handler that sees the requests of a listener before the router does. */
 export type AroundHandler = (listener: string, next: ExchangeHandler, hosts: Hosts) => ExchangeHandler;
@@ -81,7 +81,7 @@ export interface PortScope {
   readonly certificates: Certificates;
   readonly tunnels: Tunnels;
   readonly backends: Backends;
-  readonly brokers: Pick<Brokers, 'serviceOf'>;
+  serviceOf(listener: string, content: ListenerContent): RawService | undefined;
 }
 
 export class Ports {
@@ -111,6 +111,7 @@ export class Ports {
     const usual = { requests: new RequestCount(words, index), trustedPeers: this.kit.trustedPeers };
     const port: Port = new Port(name, (made) => this.handlerOf(made), usual);
     const tls = this.kit.tls.kitOf(name, this.scope.certificates.source(name));
+    const alpn = this.scope.serviceOf(name, content)?.alpn;
     try {
       const listener = await openListener({
         ...(relays === undefined ? {} : { relays }),
@@ -128,8 +129,8 @@ export class Ports {
         connections: words,
         share: 1 + index,
         figures: figuresOf(words, index),
-        tls: content.mqtt === undefined ? tls : { ...tls, alpn: ['mqtt'] },
-        serviceOf: (broker) => this.scope.brokers.serviceOf(broker),
+        tls: alpn === undefined ? tls : { ...tls, alpn },
+        serviceOf: (current) => this.scope.serviceOf(name, current),
         hostTls: this.hostTlsOf(name),
         onRefused: (cause, peer) => this.kit.observer.done(connectionRecord(name, cause, peer)),
       });

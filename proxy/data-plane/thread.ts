@@ -1,46 +1,43 @@
-// Starts a data thread and connects its parts. Without data threads, the main thread uses the same composition. Called by
-// thread-entry.ts when running from sources, and by the entry point of the command in a bundle.
+// Starts a data thread and connects its parts. Without data threads, the main thread uses the same composition.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { mostUrgent } from '#proxy/contract/live-state.ts';
-import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
 import type { CacheMemory } from '#proxy/cache/memory.ts';
 import { CacheStore } from '#proxy/cache/store.ts';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
+import { upstreamEvents, upstreamEventSeries } from '#proxy/contract/upstream-events.ts';
+import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
 import { openFigures } from '#proxy/figures/open-figures.ts';
 import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
-import { memoryBudget } from '#proxy/exchange/memory-budget.ts';
+import { AddressPlaces } from '#proxy/listeners/address-places.ts';
+import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import type { KeyedCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import { CidrSet } from '#proxy/primitives/ip.ts';
 import { logTo } from '#proxy/process/log.ts';
-import { AddressPlaces } from '#proxy/listeners/address-places.ts';
-import { ClientPlaces } from '#proxy/listeners/client-places.ts';
-import { isLarge, trimHeap } from '#proxy/process/trim.ts';
 import { addOne, meterOf, type SeriesHandle, SeriesPages, threadCell, tunnelCells } from '#proxy/process/series.ts';
-import { labelOf } from '#proxy/records/series-names.ts';
-import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
-import { IdleConnections } from '#proxy/upstream/idle.ts';
-import { MeshClient } from '#proxy/upstream/mesh-client.ts';
-import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
-import { Outbound } from '#proxy/upstream/outbound.ts';
-import { brokerAnswers } from './broker-answers.ts';
-import { BrokerReader } from './broker-figures.ts';
-import { createDataPlane } from './data-plane.ts';
-import { openAccessLog } from './open-access-log.ts';
-import { createObserver } from '#proxy/records/observer.ts';
-import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
+import { isLarge, trimHeap } from '#proxy/process/trim.ts';
 import { easegressCounter } from '#proxy/records/easegress-counts.ts';
+import { createObserver } from '#proxy/records/observer.ts';
+import { labelOf } from '#proxy/records/series-names.ts';
 import { RequestKeeper } from '#proxy/sample/request-keeper.ts';
-import { PortTls } from './port-tls.ts';
-import type { ThreadSettings } from './thread-settings.ts';
+import { type SentMessage, unpackedMessage } from '#proxy/threads/packed-message.ts';
 import { SharedArena } from '#proxy/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/threads/table-requests.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/threads/thread-host.ts';
 import type { FromThread } from '#proxy/threads/thread-messages.ts';
 import { countSpans } from '#proxy/tracing/span-metrics.ts';
 import { Tracing } from '#proxy/tracing/tracing.ts';
+import { IdleConnections } from '#proxy/upstream/idle.ts';
+import { MeshClient } from '#proxy/upstream/mesh-client.ts';
+import { Outbound } from '#proxy/upstream/outbound.ts';
+import { createDataPlane } from './data-plane.ts';
+import { openAccessLog } from './open-access-log.ts';
+import { PortTls } from './port-tls.ts';
+import type { ThreadFeature } from './thread-feature.ts';
+import type { ThreadSettings } from './thread-settings.ts';
 
 /** Start options. Copied to the worker, except for shared memory. */
 export interface ThreadStart extends ThreadSettings {
@@ -71,7 +68,11 @@ export interface ThreadStart extends ThreadSettings {
   readonly meshCredentials?: MeshCredentials | null;
 }
 
-export function startPlane(start: ThreadStart, answer: (message: FromThread) => void): DataPlane {
+export function startPlane(
+  start: ThreadStart,
+  answer: (message: FromThread) => void,
+  features: readonly ThreadFeature[],
+): DataPlane {
   const log = logTo((level, fields, message) => answer({ type: 'log', level, fields: plain(fields), message }));
   const series = new SeriesPages(start.firstPage);
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
@@ -114,6 +115,7 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
   const plane = createDataPlane({
     log,
     series,
+    features,
     group: { id: start.groupId ?? '', count: start.count ?? 1 },
     upstream: {
       ...clock,
@@ -182,7 +184,6 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       timer: runLater,
     },
   });
-  const brokers = new BrokerReader(plane.brokers.running, processNow);
   return {
     ...bound(plane),
     tickets: (secret) => tls.takeSecret(secret),
@@ -193,11 +194,9 @@ export function startPlane(start: ThreadStart, answer: (message: FromThread) => 
       trimHeap();
     },
     takeTable: (id, table) => tables.take(id, table),
-    states: () => mostUrgent([...plane.states(), ...brokers.states()]),
     answers: {
       ...requests.answers,
-      ...brokerAnswers(plane.brokers.running),
-      mqttFigures: () => brokers.figures(),
+      ...plane.answers,
       traffic: figures.answer,
     },
     reopenLog: () => accessLog.reopen(),
@@ -226,11 +225,11 @@ const shedCells = {
 } as const;
 
 /** Runs a worker. An uncaught error ends it, and the main thread starts a new one. */
-export function runThread(): void {
+export function runThread(features: readonly ThreadFeature[]): void {
   const port = parentPort;
   if (port === null) throw new Error('only the main thread can start a data thread');
   const answer = (message: FromThread): void => port.postMessage(message);
-  const plane = trimmedAtFirst(startPlane(workerData as ThreadStart, answer));
+  const plane = trimmedAtFirst(startPlane(workerData as ThreadStart, answer, features));
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
   answer({ type: 'ready' });

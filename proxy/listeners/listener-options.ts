@@ -25,8 +25,8 @@ export interface ListenerOptions {
   readonly share?: number;
   /** Required if the port can use https. Handshakes start with the first update(). */
   readonly tls?: TlsKit;
-  /** Required if the content has `mqtt`. Takes the name of the broker's unit. */
-  readonly serviceOf?: (broker: string) => RawService;
+  /** The service that takes the connections instead of HTTP, if there is one. */
+  readonly serviceOf?: (content: ListenerContent) => RawService | undefined;
   readonly hostTls?: HostTlsSource;
   /** A malformed request was answered with `cause.status`, without creating an exchange. */
   readonly onRefused?: (cause: ProxyError, peer: Peer) => void;

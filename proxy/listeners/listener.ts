@@ -119,7 +119,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.mesh.mode = content.meshTls;
     this.maxConnections = content.maxConnections;
     this.policy = policyOf(content);
-    this.ready = content.tls === undefined && content.mqtt === undefined;
+    this.ready = content.tls === undefined && this.options.serviceOf?.(content) === undefined;
     this.figures = options.figures ?? new Int32Array(figure.perThread);
     this.addresses = new AddressDoor(options.places ?? anyPlaces, `${content.address}:${content.port}`, this);
     this.clients = options.clients ?? anyClients;
@@ -156,7 +156,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.context.keepAliveTimeout = content.keepAliveTimeout;
     this.maxConnections = content.maxConnections;
     this.follow(content);
-    this.service = content.mqtt === undefined ? undefined : this.options.serviceOf?.(content.mqtt.broker);
+    this.service = this.options.serviceOf?.(content);
     if (content.tls !== undefined) this.secure(content.tls);
     this.mesh.mode = content.meshTls;
     for (const connection of this.open) if (this.mesh.forbids(connection)) connection.close();

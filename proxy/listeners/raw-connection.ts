@@ -5,6 +5,8 @@ import type { ServedConnection, ServerContext } from '#proxy/http/server-context
 import { disownSocket, resetSocket } from '#proxy/http/socket-events.ts';
 
 export interface RawService {
+  /** The protocols that TLS offers instead of those of HTTP. */
+  readonly alpn: readonly string[];
   /** Takes over the socket, after the PROXY header and TLS. */
   accept(socket: Socket): void;
   /** The listener wants the connection to end. */

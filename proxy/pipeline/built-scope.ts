@@ -1,6 +1,5 @@
 // What a filter may use, made of the parts of the runtime that pipelines are built with.
 
-import type { CacheStore } from '#proxy/cache/store.ts';
 import { eventSeries, meterSeries } from '#proxy/contract/filter-schema.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import type { PipelineContent, Unit } from '#proxy/contract/units.ts';
@@ -33,7 +32,7 @@ export interface ScopeKit extends BackgroundKit {
   /** As FilterScope has it. */
   readonly fileRoots?: readonly string[] | null;
   readonly isShared?: boolean;
-  readonly cache?: CacheStore;
+  readonly cache?: object;
   readonly openTable?: (request: TableRequest) => Promise<SharedArrayBuffer>;
   readonly log?: (
     level: Parameters<FilterScope['log']>[0],
@@ -185,7 +184,7 @@ export class BuiltScope implements FilterScope {
     this.writeLog?.(level, { pipeline: this.pipeline, filter: this.name, text }, 'output of a filter');
   }
 
-  cacheStore(): CacheStore {
+  cacheStore(): object {
     const store = this.kit?.cache;
     if (store === undefined) throw new Error('there is no cache here');
     return store;

@@ -5,7 +5,6 @@
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
 import type { z } from 'zod';
-import type { CacheStore } from '#proxy/cache/store.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { HeaderList } from '#proxy/exchange/headers.ts';
@@ -226,7 +225,7 @@ export interface FilterScope {
   /** Logs a text that a user's code has written. The caller limits the rate. */
   log(level: 'debug' | 'info' | 'warn' | 'error', text: string): void;
   /** The response cache of the proxy. Only while `create` runs. */
-  cacheStore(): CacheStore;
+  cacheStore(): object;
 }
 
 export interface FilterInstance extends HasStates {

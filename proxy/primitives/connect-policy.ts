@@ -95,13 +95,15 @@ function blockList(cidrs: readonly string[]): BlockList {
   return list;
 }
 
-/** The policy that the flags of a proxy ask for. */
-export function connectPolicyOf(settings: {
+export interface ConnectSettings {
   readonly restrictUpstreams: boolean;
   readonly allowUpstreams: readonly string[];
   readonly refuseUpstreams?: readonly string[];
   readonly clusterNetworks?: readonly string[];
-}): ConnectPolicy {
+}
+
+/** The policy that the flags of a proxy ask for. */
+export function connectPolicyOf(settings: ConnectSettings): ConnectPolicy {
   const { allowUpstreams: allowed, clusterNetworks: inside } = settings;
   const reachable = settings.restrictUpstreams ? clusterConnectPolicy(allowed, settings.refuseUpstreams) : allowAll;
   return tenantConnectPolicy(reachable, { allowed, inside });

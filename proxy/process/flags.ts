@@ -109,3 +109,8 @@ export function unknownFlag(flag: string, known: Iterable<string>): string {
   const near = nearest(flag, flags) ?? (flag.length > 3 ? flags.find((one) => one.startsWith(flag)) : undefined);
   return `unknown flag ${flag}; ${near === undefined ? '--help lists all flags' : `did you mean ${near}?`}`;
 }
+
+/** A flag that is off unless it is given. */
+export const offFlag = oneOf('true', 'false')
+  .transform((text) => text === 'true')
+  .prefault('false');

@@ -2,16 +2,9 @@
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import { flagOf, readSettings } from '#proxy/process/flags.ts';
+import { readSettings } from '#proxy/process/flags.ts';
 import { memoryLimit } from '#proxy/process/memory-room.ts';
-import {
-  addressField,
-  listField,
-  numberField,
-  proxySettingsSchema,
-  switchField,
-  type ProxySettings,
-} from '#proxy/settings.ts';
+import { addressField, listField, numberField, proxySettingsSchema, switchField } from '#proxy/settings.ts';
 
 const mebibyte = 1024 * 1024;
 /** The rest of a container's limit is for what grows between two measurements. */
@@ -69,14 +62,4 @@ export function readRunnerSettings(
     maxWorkers: stated.maxWorkers > 0 ? stated.maxWorkers : Math.ceil(memory / bytesPerWorker),
     refuseUpstreams: [...stated.refuseUpstreams, ...(isIP(apiServer) === 0 ? [] : [apiServer])],
   };
-}
-
-/** The flags that give a runner the connect policy of a proxy. */
-export function policyFlags(settings: ProxySettings): string[] {
-  const { restrictUpstreams, allowUpstreams, refuseUpstreams, clusterNetworks } = settings;
-  const stated = Object.entries({ allowUpstreams, refuseUpstreams, clusterNetworks }).filter(
-    ([, list]) => list.length > 0,
-  );
-  const lists = stated.map(([key, list]) => `${flagOf(key)}=${list.join(',')}`);
-  return restrictUpstreams ? ['--restrict-upstreams', ...lists] : lists;
 }

@@ -4,8 +4,7 @@
 import type { UnitState } from '#proxy/contract/live-state.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
-import type { ServerFailures } from '#proxy/threads/thread-messages.ts';
-import { mostFailingServers } from '#proxy/upstream/failure-tally.ts';
+import { mostFailingServers, type ServerFailures } from '#proxy/upstream/failure-tally.ts';
 
 const windowMs = 60_000;
 const bucketMs = 10_000;

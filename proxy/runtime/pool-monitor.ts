@@ -7,10 +7,11 @@ import { isRejection, readUnit } from '#proxy/data-plane/unit-door.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { labelOf } from '#proxy/records/series-names.ts';
 import type { SharedArena } from '#proxy/threads/shared-arena.ts';
-import type { Ejection, ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
+import type { ResolvedNames, ServerNews } from '#proxy/threads/thread-messages.ts';
 import { Concurrency } from '#proxy/upstream/concurrency.ts';
 import { HealthChecker } from '#proxy/upstream/health-checker.ts';
 import type { UpstreamKit } from '#proxy/upstream/kit.ts';
+import type { Ejection } from '#proxy/upstream/outliers.ts';
 
 interface MonitorKit {
   readonly log: Log;

@@ -24,6 +24,7 @@ import type { DataPlane } from '#proxy/threads/thread-host.ts';
 import type { PrepareStep } from '#proxy/threads/thread-messages.ts';
 import { localPort } from '#proxy/threads/thread-port.ts';
 import { ThreadGroup } from '#proxy/threads/threads.ts';
+import { awaitStores } from './store-wait.ts';
 
 const log = logTo(() => undefined);
 let stateDir = '';
@@ -141,6 +142,7 @@ class World {
     );
     this.started.onVerdict = (result) => void this.verdicts.push(result);
     open.push(this.started);
+    awaitStores(this.started, log);
   }
 }
 

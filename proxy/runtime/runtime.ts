@@ -6,10 +6,9 @@
 //
 // A listener whose port is in use is retried every ten seconds. The proxy is ready once an operator has sent a change,
 // or once none has responded for five seconds and the units from disk are serving. In the second case a metric marks
-// the proxy as stale. A new proxy also waits for its MQTT stores (store-wait.ts).
+// the proxy as stale. Features can make a new proxy wait longer (addGate).
 
 import path from 'node:path';
-import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/contract/messages.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import type { TicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
@@ -37,7 +36,6 @@ import { SharedMemory } from '#proxy/threads/shared-memory.ts';
 import type { PrepareStep } from '#proxy/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/threads/threads.ts';
 import { isRejection, readUnit, reject } from '#proxy/data-plane/unit-door.ts';
-import { brokersWithStore, StoreWait } from './store-wait.ts';
 import { acceptedOf, UnitTable } from './unit-table.ts';
 
 export interface RuntimeSettings {
@@ -73,6 +71,9 @@ export interface RuntimeKit {
 export interface Runtime extends UnitSink, AsyncDisposable {
   /** Why it does not serve yet, or null. */
   notReady(): string | null;
+  addGate(gate: ReadinessGate): void;
+  /** Replaces the timer that has the same key. All timers end with the runtime. */
+  setTimer(key: string, ms: number, fn: () => void): void;
   /** True while serving the units from disk because no operator has responded. */
   readonly stale: boolean;
   readonly units: UnitTable;
@@ -91,6 +92,13 @@ export interface Runtime extends UnitSink, AsyncDisposable {
    * closes, and lets requests end for `deadlineMs`.
    */
   drain(graceMs: number, deadlineMs: number, readyUntil?: ReadyUntil): Promise<void>;
+}
+
+/** Keeps a new proxy unready. */
+export interface ReadinessGate {
+  /** Called when the first units are served, from disk or from an operator. */
+  begin(): void;
+  notReady(): string | null;
 }
 
 export type ReadyUntil = 'close' | 'sigterm';
@@ -131,7 +139,7 @@ class MainRuntime implements Runtime {
   private readonly timers = new Map<string, () => void>();
   /** Listeners whose address has been logged. */
   private readonly open = new Set<string>();
-  private readonly stores: StoreWait;
+  private readonly gates: ReadinessGate[] = [];
   private journal: Journal | null = null;
   private stateLock: AddressLock | null = null;
   private fromOperator = false;
@@ -165,11 +173,6 @@ class MainRuntime implements Runtime {
       this.pools.namesResolved(names);
     });
     this.threads = kit.threads((index) => this.fullStep(index), this.memory, this.pools);
-    this.stores = new StoreWait({
-      log: kit.log,
-      figures: async () => (await this.threads.ask<BrokerFigures[]>('mqttFigures', null)).flat(),
-      setTimer: (name, ms, run) => this.setTimer(name, ms, run),
-    });
     this.breakers = new Breakers(this.memory.arena);
     this.events = new FilterEvents(kit.series, settings.easegressMetrics === true ? easegressCounters : undefined);
     const { addresses, names, resolver, events, memory } = this;
@@ -189,7 +192,6 @@ class MainRuntime implements Runtime {
         const { rejected } = await this.queue.push({ version, upserts: [...units.values()], removes: [] });
         log.info({ units: units.size, rejected: rejected.length }, 'serving units from disk');
         this.fromDisk = true;
-        this.stores.begin(brokersWithStore(this.units.accepted));
       }
       this.journal = await openJournal({
         dir: stateDir,
@@ -207,7 +209,7 @@ class MainRuntime implements Runtime {
 
   async apply(change: UnitChange): Promise<ApplyResult> {
     const result = await this.queue.push(change);
-    if (!this.fromOperator && this.notReady() !== null) this.stores.begin(brokersWithStore(this.units.accepted));
+    if (!this.fromOperator && this.notReady() !== null) for (const gate of this.gates) gate.begin();
     this.fromOperator = true;
     return result;
   }
@@ -232,10 +234,15 @@ class MainRuntime implements Runtime {
     return this.units.largeContent(digest);
   }
 
+  addGate(gate: ReadinessGate): void {
+    this.gates.push(gate);
+    if (this.fromDisk) gate.begin();
+  }
+
   notReady(): string | null {
     if (this.ending) return 'shutting down';
-    const [broker] = this.stores.awaited;
-    if (broker !== undefined) return `waiting for the store of MQTTProxy ${broker}`;
+    const [awaited] = this.gates.flatMap((gate) => gate.notReady() ?? []);
+    if (awaited !== undefined) return awaited;
     if (this.fromOperator) return null;
     if (!this.waitedForOperator) return 'waiting for an operator';
     return this.fromDisk ? null : 'no operator has responded, and there are no units on disk';
@@ -418,7 +425,7 @@ class MainRuntime implements Runtime {
     this.setTimer('expire', expireMs, () => this.expireSeries());
   }
 
-  private setTimer(key: string, ms: number, fn: () => void): void {
+  setTimer(key: string, ms: number, fn: () => void): void {
     this.cancelTimer(key);
     if (this.ending) return;
     this.timers.set(

@@ -3,35 +3,36 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { CacheManager } from '#proxy/cache/manager.ts';
+import type { ThreadFeature } from '#proxy/data-plane/thread-feature.ts';
+import type { ThreadSettings } from '#proxy/data-plane/thread-settings.ts';
+import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
 import { ClientPlaces } from '#proxy/listeners/client-places.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
-import { clientsFor, descriptorLimit } from '#proxy/process/descriptors.ts';
-import { memoryFor, memoryLimit } from '#proxy/process/memory-room.ts';
+import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { selfMadeCertificate } from '#proxy/primitives/crypto/certificate.ts';
 import { newTicketSecret, TicketSecrets } from '#proxy/primitives/crypto/ticket-keys.ts';
-import type { Log } from '#proxy/process/log.ts';
-import { trimAfter } from '#proxy/process/trim.ts';
-import { threadCell } from '#proxy/process/series.ts';
-import { SeriesTable } from '#proxy/process/series-table.ts';
-import { connectPolicyOf } from '#proxy/primitives/connect-policy.ts';
 import { createResolver } from '#proxy/primitives/resolver.ts';
+import { clientsFor, descriptorLimit } from '#proxy/process/descriptors.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { memoryFor, memoryLimit } from '#proxy/process/memory-room.ts';
+import { SeriesTable } from '#proxy/process/series-table.ts';
+import { threadCell } from '#proxy/process/series.ts';
+import { trimAfter } from '#proxy/process/trim.ts';
 import { checkAccessLog } from '#proxy/records/access-log-settings.ts';
+import { seriesFamilies } from '#proxy/records/series-names.ts';
+import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
+import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
+import { ThreadGroup } from '#proxy/threads/threads.ts';
 import { cacheBytesFor } from './cache.ts';
 import { FailingServers } from './failing-servers.ts';
-import { shareFigures } from './fleet-figures.ts';
 import { filterFamilies } from './filter-events.ts';
+import { shareFigures } from './fleet-figures.ts';
+import { shareLimits } from './fleet-limits.ts';
 import { MeshHolder } from './mesh-holder.ts';
 import { poolStates } from './pool-reports.ts';
-import { shareLimits } from './fleet-limits.ts';
 import { createRuntime, type Runtime } from './runtime.ts';
-import { ThreadParts } from './thread-parts.ts';
 import { openSharedData, type SharedData } from './shared-data.ts';
-import { seriesFamilies } from '#proxy/records/series-names.ts';
-import { startPlane, type ThreadStart } from '#proxy/data-plane/thread.ts';
-import { localPort, workerPort } from '#proxy/threads/thread-port.ts';
-import { keepRequestsYoung } from '#proxy/threads/engine-flags.ts';
-import { ThreadGroup } from '#proxy/threads/threads.ts';
-import type { ThreadSettings } from '#proxy/data-plane/thread-settings.ts';
+import { ThreadParts } from './thread-parts.ts';
 
 export interface ServingSettings extends ThreadSettings {
   /** 0 = the main thread serves. */
@@ -64,11 +65,12 @@ export interface Serving {
 const keepSeriesMs = 300_000;
 const hourMs = 3_600_000;
 
-/** `fatal` is called when data threads keep crashing. */
+/** `fatal` is called when data threads keep crashing. `features` only apply without data threads, which load their own. */
 export async function startServing(
   settings: ServingSettings,
   log: Log,
   fatal: (error: Error) => void,
+  features: readonly ThreadFeature[] = [],
 ): Promise<Serving> {
   keepRequestsYoung();
   const count = threadCount(settings.threads, log);
@@ -125,7 +127,9 @@ export async function startServing(
       return new ThreadGroup({
         count: Math.max(1, count),
         start: (index) =>
-          count === 0 ? localPort((answer) => startPlane(startOf(index), answer)) : workerPort(startOf(index)),
+          count === 0
+            ? localPort((answer) => startPlane(startOf(index), answer, features))
+            : workerPort(startOf(index)),
         full,
         building: (index) => series.threadValue(index, threadCell.building),
         log,

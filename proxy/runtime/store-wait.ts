@@ -5,6 +5,7 @@ import { brokerContent } from '#proxy/contract/broker-unit.ts';
 import type { BrokerFigures } from '#proxy/data-plane/broker-figures.ts';
 import type { Log } from '#proxy/process/log.ts';
 import type { UnitTable } from './unit-table.ts';
+import { type Runtime } from './runtime.ts';
 
 interface StoreWaitDeps {
   readonly log: Log;
@@ -16,7 +17,19 @@ interface StoreWaitDeps {
 const timeoutMs = 10_000;
 const pollMs = 50;
 
-export class StoreWait {
+export function awaitStores(runtime: Runtime, log: Log): void {
+  const stores = new StoreWait({
+    log,
+    figures: async () => (await runtime.threads.ask<BrokerFigures[]>('mqttFigures', null)).flat(),
+    setTimer: (name, ms, run) => runtime.setTimer(name, ms, run),
+  });
+  runtime.addGate({
+    begin: () => stores.begin(brokersWithStore(runtime.units.accepted)),
+    notReady: () => (stores.awaited.length === 0 ? null : `waiting for the store of MQTTProxy ${stores.awaited[0]}`),
+  });
+}
+
+class StoreWait {
   /** `namespace/name` of the MQTTProxies that the proxy still waits for. */
   awaited: readonly string[] = [];
   private readonly deps: StoreWaitDeps;
@@ -47,7 +60,7 @@ export class StoreWait {
   }
 }
 
-export function brokersWithStore(units: UnitTable['accepted']): string[] {
+function brokersWithStore(units: UnitTable['accepted']): string[] {
   return [...units.names()].flatMap((name) => {
     if (!name.startsWith('broker/')) return [];
     return brokerContent.safeParse(units.get(name)?.content).data?.service?.redis ? name.slice('broker/'.length) : [];

@@ -6,14 +6,17 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { instanceTopic, sidecarListener, type SidecarSide } from '#proxy/contract/sidecar.ts';
-import { startProxy, type Proxy } from '#proxy/main.ts';
+import { openIdentity } from '#proxy/features/mesh/identity/open-identity.ts';
+import { IdentityKeeper } from '#proxy/identity/identity-keeper.ts';
 import { sha256 } from '#proxy/primitives/crypto/digest.ts';
 import { logFaults } from '#proxy/process/faults.ts';
 import type { Log } from '#proxy/process/log.ts';
 import { createLogger } from '#proxy/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/process/shutdown.ts';
 import { trimAfterStart, trimAtRest, trimHeap } from '#proxy/process/trim.ts';
+import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/runtime.ts';
+import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
 import { compileWhenBusy, keepHeapsSmall } from '#proxy/threads/engine-flags.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
@@ -30,6 +33,7 @@ import { SidecarSink } from './sink.ts';
 const trimAfterMs = 3000;
 
 export interface Sidecar extends Proxy {
+  readonly identity: IdentityKeeper;
   /** The port of a listener; null while the sidecar does not listen there. */
   portOf(side: SidecarSide): number | null;
   /** The port of the emulated registry. Null if it is off. */
@@ -51,12 +55,18 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const registration = new Registration(service.name);
   const withdrawn = (): string | null => registration.withdrawal && withdrawals[registration.withdrawal];
   let uncertified = (): string | null => null;
+  const keeper = Promise.withResolvers<IdentityKeeper>();
+  const startIdentity = async (context: MainContext): Promise<MainPart> => {
+    const opened = await openIdentity(context, { member: service, stateDir: settings.stateDir });
+    keeper.resolve(opened.keeper);
+    return opened.part;
+  };
   const proxy = run.use(
-    await startProxy(
+    await startProxyWith(
       { ...settings, stateDir: unitsFolder(settings) },
       {
         log,
-        sidecar: { member: service, stateDir: settings.stateDir },
+        features: [{ start: startIdentity }],
         hooks: {
           observer: calls,
           around(listener, next, hosts) {
@@ -77,7 +87,8 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
       },
     ),
   );
-  const { runtime, identity } = proxy;
+  const { runtime } = proxy;
+  const identity = await keeper.promise;
   uncertified = () => identity.notReady();
   proxy.metrics.collect((format) => calls.render(format));
   const portOf = (side: SidecarSide): number | null => runtime.addressOf(sidecarListener(service, side))?.port ?? null;
@@ -124,6 +135,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const parts = run.move();
   return {
     ...proxy,
+    identity,
     portOf,
     registryPort: registry?.port ?? null,
     calls: () => calls.total,

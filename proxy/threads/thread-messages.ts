@@ -10,15 +10,17 @@
 //   drain{deadline}     ───▶
 //                       ◀───  drained{cut}
 
+import type { Segment } from '#proxy/cache/memory.ts';
 import type { FleetValues, TopicName } from '#proxy/contract/fleet-topics.ts';
 import type { UnitState } from '#proxy/contract/live-state.ts';
-import type { Segment } from '#proxy/cache/memory.ts';
+import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/contract/messages.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import type { Cut } from '#proxy/exchange/cut.ts';
-import type { MeshCredentials } from '#proxy/contract/mesh-identity.ts';
 import type { TicketSecret } from '#proxy/primitives/crypto/ticket-keys.ts';
 import type { LogFields, LogLevel } from '#proxy/process/log.ts';
+import type { ServerFailures } from '#proxy/upstream/failure-tally.ts';
+import type { Ejection } from '#proxy/upstream/outliers.ts';
 
 /** Addresses that main resolved for names in static server URLs. An empty list = does not resolve. */
 export type ResolvedNames = Readonly<Record<string, readonly string[]>>;
@@ -34,28 +36,6 @@ export interface BindAddress {
   /** `` = all addresses. */
   readonly host: string;
   readonly port: number;
-}
-
-/** An endpoint that is taken out of its pool because its requests fail. */
-export interface Ejection {
-  readonly endpoint: string;
-  readonly ms: number;
-  /** Recent ejections of the endpoint, including this one. */
-  readonly times: number;
-  readonly reason: string;
-  /** The last failure was a timeout, so requests that still wait there are unlikely to get a response. */
-  readonly hangs?: boolean;
-}
-
-/** The requests to one server since the last report. */
-export interface ServerFailures {
-  readonly upstream: string;
-  /** Empty for requests that found no endpoint. */
-  readonly endpoint: string;
-  readonly failed: number;
-  readonly requests: number;
-  /** Of the last failure. */
-  readonly reason: string;
 }
 
 /** All endpoints of a pool that fail their health check, or one that a thread has ejected. */

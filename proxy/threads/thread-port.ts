@@ -69,7 +69,7 @@ const youngGenerationMb = 48;
  */
 export function workerPort(workerData: object): ThreadPort {
   const own = import.meta.url;
-  const entry = own.endsWith('.ts') ? new URL('../data-plane/thread-entry.ts', own) : (process.argv[1] ?? new URL(own));
+  const entry = own.endsWith('.ts') ? new URL('../thread.ts', own) : (process.argv[1] ?? new URL(own));
   const worker = new Worker(entry, {
     workerData: { ...workerData, role: dataThreadRole },
     resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },

@@ -12,8 +12,10 @@ import type { Rejection } from '#proxy/contract/messages.ts';
 import type { TableRequest } from '#proxy/contract/shared-data.ts';
 import { sumOfCuts, type Cut } from '#proxy/exchange/cut.ts';
 import type { Log } from '#proxy/process/log.ts';
+import type { ServerFailures } from '#proxy/upstream/failure-tally.ts';
+import type { Ejection } from '#proxy/upstream/outliers.ts';
+import type { FromThread, PrepareStep, ToThread } from './thread-messages.ts';
 import type { ThreadPort } from './thread-port.ts';
-import type { Ejection, ServerFailures, FromThread, PrepareStep, ToThread } from './thread-messages.ts';
 
 export interface ThreadGroupOptions {
   readonly count: number;

@@ -2,7 +2,6 @@
 // Successes are only counted for servers that have failed recently, so healthy pools do no work.
 
 import type { ProxyError } from '#proxy/exchange/error.ts';
-import type { ServerFailures } from '#proxy/threads/thread-messages.ts';
 import type { Clock } from './deadlines.ts';
 
 /** Failures of further servers are not counted. */
@@ -86,4 +85,15 @@ export class FailureTally {
     if (this.size > 0) this.schedule();
     if (failures.length > 0) this.report(failures);
   }
+}
+
+/** The requests to one server since the last report. */
+export interface ServerFailures {
+  readonly upstream: string;
+  /** Empty for requests that found no endpoint. */
+  readonly endpoint: string;
+  readonly failed: number;
+  readonly requests: number;
+  /** Of the last failure. */
+  readonly reason: string;
 }

@@ -1,17 +1,17 @@
 // What the upstreams of a thread get from their surroundings, and the deadline queues that they share.
 
-import type { Ejection, ServerFailures } from '#proxy/threads/thread-messages.ts';
 import { withdrawalMs } from './awaited.ts';
 import { looksUntilStalled } from './call.ts';
 import { type ConnectKit, connectTimeoutMs } from './connect.ts';
 import type { ConnectPolicy } from '#proxy/primitives/connect-policy.ts';
 import { type Clock, DeadlineQueue } from './deadlines.ts';
-import { FailureTally } from './failure-tally.ts';
+import { FailureTally, type ServerFailures } from './failure-tally.ts';
 import type { IdleConnections } from './idle.ts';
 import type { MeshClient } from './mesh-client.ts';
 import type { SharedCounters } from './policies.ts';
 import { idleTimeoutMs } from './pool.ts';
 import { SilentEndpoints } from './silent.ts';
+import type { Ejection } from './outliers.ts';
 
 /** What an upstream uses besides its content. Nothing is global. */
 export interface UpstreamKit extends Clock {

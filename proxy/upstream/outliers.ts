@@ -4,7 +4,6 @@
 //                                     ▲────── one failure, for longer ───┘
 
 import type { OutliersContent } from '#proxy/contract/balancing.ts';
-import type { Ejection } from '#proxy/threads/thread-messages.ts';
 
 interface History {
   failures: number;
@@ -70,4 +69,15 @@ export class Outliers {
   retain(endpoints: ReadonlySet<string>): void {
     for (const endpoint of this.histories.keys()) if (!endpoints.has(endpoint)) this.histories.delete(endpoint);
   }
+}
+
+/** An endpoint that is taken out of its pool because its requests fail. */
+export interface Ejection {
+  readonly endpoint: string;
+  readonly ms: number;
+  /** Recent ejections of the endpoint, including this one. */
+  readonly times: number;
+  readonly reason: string;
+  /** The last failure was a timeout, so requests that still wait there are unlikely to get a response. */
+  readonly hangs?: boolean;
 }

@@ -6,12 +6,11 @@
 import type { UpstreamContent } from '#proxy/contract/units.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/exchange/error.ts';
 import type { ResponseHead } from '#proxy/exchange/exchange.ts';
-import type { Ejection } from '#proxy/threads/thread-messages.ts';
 import type { AwaitedCalls } from './awaited.ts';
 import { type Balancer, type Choice, createBalancer } from './balancer.ts';
 import { createClientAffinity } from './client-affinity.ts';
 import { createConsistentHash, createModuloHash } from './hashing.ts';
-import { Outliers } from './outliers.ts';
+import { Outliers, type Ejection } from './outliers.ts';
 import { StickySessions } from './sticky.ts';
 import type { Target } from './target.ts';
 import type { UpstreamRequest } from './upstream.ts';

@@ -5,12 +5,12 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
-import { resourceKinds } from '#operator/resources/index.ts';
-import { cli } from '#test/support/command.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
+import { cli } from '#test/support/command.ts';
 import { until } from '#test/support/fleet.ts';
-import { applyIngress, applyService } from '#test/support/shop.ts';
 import { deployOperator } from '#test/support/operator-deployment.ts';
+import { applyIngress, applyService } from '#test/support/shop.ts';
 import { TestNamespace } from '#test/support/test-namespace.ts';
 
 interface Outcome {
@@ -112,7 +112,7 @@ spec: ${JSON.stringify(server(port, 'gone'))}
     expect(limited).toMatchObject({ code: 1, out: '' });
     expect(limited.err).toMatch(/note: the operator's Deployment cannot be read, so its default flags are used/);
     expect(limited.err).toMatch(/cannot be read: not allowed \(403\).*; get permission to list them/);
-    const needed = resourceKinds.filter(({ scope, fetch, optional }) => !scope && !fetch && optional === undefined);
+    const needed = kinds.all.filter(({ scope, fetch, optional }) => !scope && !fetch && optional === undefined);
     await namespace.grant(
       needed.map(({ group, plural }) => ({ apiGroups: [group], resources: [plural], verbs: ['list'] })),
     );

@@ -2,10 +2,10 @@
 // test/support/function-pods.ts stands in for Pods, and the test itself for Knative's controller.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { accessRules } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 import { ask } from '#test/support/answers.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
+import { accessRules } from '#test/support/extensions.ts';
 import { until, type Member } from '#test/support/fleet.ts';
 import { FunctionPods } from '#test/support/function-pods.ts';
 import type { ClusterObject } from '#test/support/test-namespace.ts';

@@ -1,9 +1,9 @@
 // What a filter takes from a Secret of any type, by an operator with its default rights.
 
 import { describe, expect, it } from 'vitest';
-import { accessRules } from '#operator/kubernetes/access.ts';
 import { createAuthority, issueServer } from '#proxy/primitives/crypto/certificate.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
+import { accessRules } from '#test/support/extensions.ts';
 import { until } from '#test/support/fleet.ts';
 import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 import { validFor } from '#test/support/tls.ts';

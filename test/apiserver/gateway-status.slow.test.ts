@@ -2,12 +2,13 @@
 // here have no schema, so their lists are atomic, as `parents` is in the official ones. The cluster ring uses those.
 
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import { convertCommand } from '#operator/commands/convert/convert.ts';
 import { ApiError } from '#operator/kubernetes/client.ts';
 import { collectionPath } from '#operator/kubernetes/collection.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
-import { gatewayGroup, listOf } from '#operator/status/gateway/values.ts';
-import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
+import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
+import { listOf } from '#operator/status/gateway/values.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
 import { type Member, until } from '#test/support/fleet.ts';
 import { hostRule } from '#test/support/ingress-manifests.ts';
@@ -21,7 +22,7 @@ let namespace: TestNamespace;
 let operator: Member;
 
 async function installCrd(name: string): Promise<void> {
-  const kind = resourceKindsByName.get(name);
+  const kind = kinds.get(name);
   if (kind === undefined) throw new Error(`${name} is no known kind`);
   const { group, plural, version } = kind;
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };

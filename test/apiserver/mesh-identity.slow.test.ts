@@ -4,7 +4,6 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { accessRules, meshRules } from '#operator/kubernetes/access.ts';
 import { sidecarTokenAudience } from '#proxy/contract/mesh-identity.ts';
 import { serviceClaimHeader } from '#proxy/contract/sidecar.ts';
 import { requestCertificate, type Signed } from '#proxy/identity/signing-client.ts';
@@ -12,8 +11,10 @@ import { pemBlocks } from '#proxy/primitives/pem-blocks.ts';
 import { logTo } from '#proxy/process/log.ts';
 import { startSidecar, type Sidecar } from '#proxy/sidecar/main.ts';
 import { readSidecarSettings } from '#proxy/sidecar/settings.ts';
+import { meshRules } from '#operator/features/mesh/rbac.ts';
 import { installCrds, startApiServer } from '#test/support/api-server.ts';
 import { ClusterFleet, pushAudience, release } from '#test/support/cluster-fleet.ts';
+import { accessRules } from '#test/support/extensions.ts';
 import { until, type Member } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
 

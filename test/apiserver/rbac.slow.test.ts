@@ -4,10 +4,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { accessRules, type AccessRule } from '#operator/kubernetes/access.ts';
-import { resourceKinds } from '#operator/resources/index.ts';
+import type { AccessRule } from '#operator/kubernetes/access.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { startApiServer, installCrds, type OwnApiServer } from '#test/support/api-server.ts';
 import { ClusterFleet, release } from '#test/support/cluster-fleet.ts';
+import { accessRules } from '#test/support/extensions.ts';
 import { until, type Member } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -139,7 +140,7 @@ const aboutProxies = ({ scope, resources: [resource = ''], feature }: AccessRule
 
 const isOptional = ({ scope, group, resources }: AccessRule): boolean =>
   scope !== 'own' &&
-  resourceKinds.some((kind) => kind.optional !== undefined && kind.group === group && resources.includes(kind.plural));
+  kinds.all.some((kind) => kind.optional !== undefined && kind.group === group && resources.includes(kind.plural));
 
 /** It is sent something that it never acknowledges. */
 async function hang({ child }: Member, { watched }: World): Promise<void> {

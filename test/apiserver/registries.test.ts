@@ -1,8 +1,8 @@
 // A ServiceRegistry in a cluster, by an operator with the rights that `registries.enabled` gives it.
 
 import { expect, it } from 'vitest';
-import { accessRules, registryRules } from '#operator/kubernetes/access.ts';
 import { Gateway } from '#test/support/cluster-gateway.ts';
+import { accessRules, registryRules } from '#test/support/extensions.ts';
 import { until } from '#test/support/fleet.ts';
 import { answer, startRawOrigin } from '#test/support/raw-origin.ts';
 import { startEtcd } from '#test/support/registries/etcd-server.ts';

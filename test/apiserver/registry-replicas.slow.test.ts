@@ -3,10 +3,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { registryRules } from '#operator/kubernetes/access.ts';
 import { ask, get } from '#test/support/answers.ts';
 import { installCrds, startApiServer } from '#test/support/api-server.ts';
 import { ClusterFleet } from '#test/support/cluster-fleet.ts';
+import { registryRules } from '#test/support/extensions.ts';
 import { debugPage, type Member, until } from '#test/support/fleet.ts';
 import { route } from '#test/support/manifests.ts';
 import { startFakeConsul } from '#test/support/registries/consul.ts';

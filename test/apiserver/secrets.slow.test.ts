@@ -2,19 +2,19 @@
 
 import { readFile } from 'node:fs/promises';
 import { describe, expect, inject, it } from 'vitest';
-import { resourceKinds } from '#operator/resources/index.ts';
 import type { ObjectEvent } from '#operator/sources/object-event.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { ApiRelay } from '#test/support/api-relay.ts';
+import { Gateway } from '#test/support/cluster-gateway.ts';
 import { openSource, type OpenedSource } from '#test/support/cluster-source.ts';
 import { debugPage, until } from '#test/support/fleet.ts';
-import { Gateway } from '#test/support/cluster-gateway.ts';
 import { ObjectWitness } from '#test/support/object-source-contract.ts';
 import { TestNamespace } from '#test/support/test-namespace.ts';
 
 const { kubeconfig } = inject('apiServer');
 
 /** Kinds that one namespace has in every cluster. */
-const listed = resourceKinds.filter(({ scope, optional }) => scope === undefined && optional === undefined);
+const listed = kinds.all.filter(({ scope, optional }) => scope === undefined && optional === undefined);
 
 class SecretWorld implements AsyncDisposable {
   readonly namespace: TestNamespace;

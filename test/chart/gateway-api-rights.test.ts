@@ -1,7 +1,8 @@
 // What `gatewayAPI.enabled` lets the operator do.
 
 import { describe, expect, it } from 'vitest';
-import { ingressOptionsOf } from '#operator/settings/ingress.ts';
+import { adoptedController } from '#operator/compile/gateway/options.ts';
+import { gatewayOptionsOf } from '#operator/settings/gateway-services.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { render } from '#test/support/chart.ts';
 
@@ -27,8 +28,8 @@ describe('gatewayAPI.enabled', () => {
 describe('gatewayAPI.easegressClasses', () => {
   it.each([false, true])('is %s, and decides whether the classes of Easegress are served', async (easegressClasses) => {
     const { args } = (await render({ gatewayAPI: { enabled: true, easegressClasses } })).workload('operator');
-    const { adoptedController } = ingressOptionsOf(readOperatorSettings(args.slice(1), {}));
-    expect(adoptedController).toBe(easegressClasses ? 'megaease.com/gateway-controller' : null);
+    const adopted = adoptedController(gatewayOptionsOf(readOperatorSettings(args.slice(1), {})));
+    expect(adopted).toBe(easegressClasses ? 'megaease.com/gateway-controller' : null);
   });
 });
 

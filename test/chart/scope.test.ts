@@ -3,9 +3,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { crdBundle } from '#hack/generate/crd-bundle.ts';
-import { accessRules } from '#operator/kubernetes/access.ts';
 import { readOperatorSettings } from '#operator/settings/settings.ts';
 import { at, render, type ChartObject, type Rendering } from '#test/support/chart.ts';
+import { accessRules } from '#test/support/extensions.ts';
 
 const ofCluster = new Set([
   'ClusterRole',

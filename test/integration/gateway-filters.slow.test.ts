@@ -360,7 +360,7 @@ describe('a Pipeline as ExtensionRef', () => {
     expect((await ask('/cached-backends')).status).toBe(401);
     const pipelineKey = { kind: 'Pipeline', namespace: 'default', name: 'any-cache' };
     const purge = { id: crypto.randomUUID(), time: new Date().toISOString(), selectors: [{ all: true as const }] };
-    expect(await world.control.purges.run(pipelineKey, purge)).toMatchObject({
+    expect(await world.purges.run(pipelineKey, purge)).toMatchObject({
       caches: true,
       purged: 2,
     });

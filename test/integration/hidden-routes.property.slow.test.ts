@@ -1,13 +1,13 @@
 // The warnings about the order of paths against the real router, which is asked every request of a small world.
 
 import { expect, it } from 'vitest';
-import { compile } from '#operator/compile/compile.ts';
 import type { OwnerContent, RuleContent } from '#proxy/contract/units.ts';
 import { HeaderList } from '#proxy/exchange/headers.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { objectsFromYaml } from '#test/support/objects.ts';
 import { fc } from '#test/support/property.ts';
 import { owner, request } from '#test/support/routes.ts';
+import { compile } from '#test/support/extensions.ts';
 
 type Fields = Record<string, unknown>;
 

@@ -2,7 +2,6 @@
 // the request that is just being sent.
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { createCompiler } from '#operator/compile/compile.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ListenerContent } from '#proxy/contract/units.ts';
@@ -10,6 +9,7 @@ import { fleetCompiler } from '#test/support/fleet-compiler.ts';
 import { startHttp1 } from '#test/support/http1-kit.ts';
 import { get } from '#test/support/http2-peer.ts';
 import { rawObject } from '#test/support/objects.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance', 'Date'] });

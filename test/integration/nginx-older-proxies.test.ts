@@ -1,12 +1,11 @@
 // What proxies from before the annotations of ingress-nginx get for annotated Ingresses, as in every rollback.
 
 import { describe, expect, it } from 'vitest';
-import { compile } from '#operator/compile/compile.ts';
 import { Views } from '#operator/publish/views.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import type { AnyUnit } from '#proxy/contract/units.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
+import { compile, readDocument } from '#test/support/extensions.ts';
 
 type Keys = Record<string, string>;
 

@@ -58,7 +58,10 @@ describe('easegress purge', () => {
   });
 
   it('reaches proxies that connect later, which do not repeat earlier purges', async () => {
-    const { sessions, purges } = world.control;
+    const {
+      purges,
+      control: { sessions },
+    } = world;
     await purge('shop --all');
     await misses();
     sessions.end('the test disconnects the proxies');

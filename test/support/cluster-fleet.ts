@@ -5,13 +5,14 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type AccessRule, accessRules } from '#operator/kubernetes/access.ts';
+import type { AccessRule } from '#operator/kubernetes/access.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/kubeconfig.ts';
 import { kubeconfigText } from './api-server.ts';
+import { accessRules } from './extensions.ts';
 import { Fleet, until, type FleetOptions, type Member } from './fleet.ts';
 import { grantRoles } from './granted-roles.ts';
-import { reservePort } from './ports.ts';
 import { mountKey, PodTokens } from './pod-tokens.ts';
+import { reservePort } from './ports.ts';
 import { TestNamespace } from './test-namespace.ts';
 
 export const release = 'easegress';

@@ -1,11 +1,13 @@
 // The Kubernetes source over a test's namespace, with real time and the ring's API server.
 
 import { systemClock } from '#proxy/process/clock.ts';
+import { logTo, type Log, type LogLevel } from '#proxy/process/log.ts';
 import { createApiClient } from '#operator/kubernetes/client.ts';
 import type { Cluster } from '#operator/kubernetes/cluster.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/kubeconfig.ts';
-import { kubernetesSource, type KubernetesOptions, type KubernetesSource } from '#operator/sources/kubernetes.ts';
-import { logTo, type Log, type LogLevel } from '#proxy/process/log.ts';
+import type { ReadOptions, ResourceKind } from '#operator/resources/kind.ts';
+import { kubernetesSource, type KubernetesSource } from '#operator/sources/kubernetes.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 export interface SourceLine {
   readonly level: LogLevel;
@@ -17,19 +19,33 @@ export interface OpenedSource extends AsyncDisposable {
   readonly lines: readonly SourceLine[];
 }
 
+interface Wanted extends Pick<ReadOptions, 'namespaces' | 'configMaps'> {
+  /** Default: all. */
+  readonly kinds?: readonly ResourceKind[];
+  readonly gatewayApi?: boolean;
+}
+
 export function openSource(from: string | Cluster, ...namespaces: readonly string[]): Promise<OpenedSource> {
   return openSourceOf(from, { namespaces });
 }
 
 export async function openSourceOf(
   from: string | Cluster,
-  what: Pick<KubernetesOptions, 'namespaces' | 'kinds' | 'configMaps' | 'gatewayApi'>,
+  { kinds: only, gatewayApi = false, ...what }: Wanted,
 ): Promise<OpenedSource> {
   const cluster = typeof from === 'string' ? await clusterFromKubeconfig(from, Date.now) : from;
   const client = createApiClient(cluster);
   const lines: SourceLine[] = [];
   const log: Log = logTo((level, _fields, message) => void lines.push({ level, message }));
-  const source = kubernetesSource({ client, ...what, clock: systemClock, random: Math.random, log });
+  const all = only ?? kinds.all;
+  const table = { ...kinds, all, get: (name: string) => all.find(({ kind }) => kind === name) };
+  const reading = {
+    ...what,
+    kinds: table,
+    portMode: 'fleet',
+    gateways: { servicesIn: null, enabled: gatewayApi },
+  } as const;
+  const source = kubernetesSource({ client, reading, clock: systemClock, random: Math.random, log });
   return {
     source,
     lines,

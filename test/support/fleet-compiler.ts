@@ -1,7 +1,7 @@
 import type { RawObject } from '#operator/resources/object.ts';
 import { readFleetPorts } from '#operator/resources/fleet-port.ts';
-import { createCompiler } from '#operator/compile/compile.ts';
 import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { createCompiler } from './extensions.ts';
 
 /** As in a cluster whose chart is installed as it is: ports 80 and 443 are the fleet's. */
 export function fleetCompiler(objects: readonly RawObject[], trace?: (step: string) => void) {

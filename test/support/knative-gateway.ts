@@ -2,11 +2,11 @@
 
 import { ApiError } from '#operator/kubernetes/client.ts';
 import { collectionPath, objectPath } from '#operator/kubernetes/collection.ts';
-import { accessRules, knativeRules } from '#operator/kubernetes/access.ts';
 import { functionRules } from '#operator/kubernetes/function-access.ts';
 import { knativeIngressKind } from '#operator/resources/knative-ingress.ts';
 import { ask, get } from './answers.ts';
 import { Gateway } from './cluster-gateway.ts';
+import { accessRules, knativeRules } from './extensions.ts';
 import { type Member, until } from './fleet.ts';
 import { knativeIngress } from './knative-manifests.ts';
 import { KnativePod, type Seen } from './knative-pod.ts';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
-import { parseObject } from '#operator/resources/parse-object.ts';
+import { parseObject } from './extensions.ts';
 
 export function rawObject(kind: string, spec: Record<string, unknown>): RawObject {
   const head = { namespace: 'default', name: 'x', createdAt: '', generation: 0, labels: {}, annotations: {} };

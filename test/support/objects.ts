@@ -2,8 +2,8 @@
 // custom-resource form and in Easegress's own.
 
 import { loadAll } from 'js-yaml';
-import { resourceKindsByName } from '#operator/resources/index.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -37,7 +37,7 @@ export function objectsFromYaml(text: string): RawObject[] {
       readonly name: string;
       readonly creationTimestamp?: string;
     };
-    const cluster = resourceKindsByName.get(String(kind))?.scope === 'Cluster';
+    const cluster = kinds.get(String(kind))?.scope === 'Cluster';
     return rawObject(String(kind), own, (spec as Fields | undefined) ?? rest, {
       createdAt: creationTimestamp ?? '',
       ...(cluster ? { namespace: '' } : {}),

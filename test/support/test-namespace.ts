@@ -5,10 +5,11 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inject } from 'vitest';
-import { collectionPath } from '#operator/kubernetes/collection.ts';
 import type { ApiClient } from '#operator/kubernetes/client.ts';
+import { collectionPath } from '#operator/kubernetes/collection.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/kubeconfig.ts';
-import { ownGroup, resourceKindsByName } from '#operator/resources/index.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { clientFor, kubeconfigText } from './api-server.ts';
 
 /** Of an object, as it is sent and as it comes back. */
@@ -113,7 +114,7 @@ export class TestNamespace implements Disposable {
 
   /** Of an object, on the server. */
   path(kind: string, name: string): string {
-    const known = resourceKindsByName.get(kind);
+    const known = kinds.get(kind);
     const collection = known === undefined ? others[kind] : collectionPath(known);
     if (collection === undefined) throw new Error(`tests do not know where ${kind} is`);
     const here = isOfCluster(kind) ? collection : collection.replace(/\/([^/]+)$/, `/namespaces/${this.name}/$1`);
@@ -124,5 +125,5 @@ export class TestNamespace implements Disposable {
 const clusterKinds: ReadonlySet<string> = new Set(['CustomResourceDefinition', 'ClusterRole', 'ClusterRoleBinding']);
 
 function isOfCluster(kind: string): boolean {
-  return clusterKinds.has(kind) || resourceKindsByName.get(kind)?.scope === 'Cluster';
+  return clusterKinds.has(kind) || kinds.get(kind)?.scope === 'Cluster';
 }

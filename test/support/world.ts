@@ -8,19 +8,23 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { startOperator, type Operator } from '#operator/main.ts';
-import { ingressOptionsOf } from '#operator/settings/ingress.ts';
-import { startControl, type Control } from '#operator/startup/control.ts';
-import { localSource } from '#operator/startup/local-source.ts';
-import { folderSource } from '#operator/startup/open-source.ts';
-import { readOperatorSettings } from '#operator/settings/settings.ts';
-import type { Condition } from '#operator/status/conditions.ts';
-import type { ObjectStatus } from '#operator/status/status.ts';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { ConnectionLimits } from '#proxy/http/limits.ts';
-import { startProxy, type Proxy } from '#proxy/main.ts';
+import { startProxy } from '#proxy/main.ts';
+import { systemClock } from '#proxy/process/clock.ts';
 import { logTo, type Log, type LogLevel } from '#proxy/process/log.ts';
+import type { ProxyFeature } from '#proxy/runtime/feature.ts';
+import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import { readProxySettings } from '#proxy/settings.ts';
+import type { Extension } from '#operator/extension.ts';
+import { startOperator, type Operator } from '#operator/main.ts';
+import { Purges } from '#operator/purge/purges.ts';
+import { readOperatorSettings } from '#operator/settings/settings.ts';
+import type { Control } from '#operator/startup/control.ts';
+import { startFolderControl } from '#operator/startup/folder-control.ts';
+import { localSource } from '#operator/startup/local-source.ts';
+import type { Condition } from '#operator/status/conditions.ts';
+import type { ObjectStatus } from '#operator/status/status.ts';
 import { ask, get, type Answer } from './answers.ts';
 import { portStep, reservePort } from './ports.ts';
 import { loadRouter } from './router.ts';
@@ -36,6 +40,9 @@ export interface WorldOptions {
   /** Proxies keep their units on disk. */
   readonly stateful?: boolean;
   readonly limits?: Partial<ConnectionLimits>;
+  /** Replace the product's lists. Features need `threads: 0`. */
+  readonly extensions?: readonly Extension[];
+  readonly features?: readonly ProxyFeature[];
   /** More flags of the operator. */
   readonly operatorFlags?: Readonly<Record<string, string>>;
   /** More flags of the proxies. */
@@ -80,6 +87,7 @@ export class World implements AsyncDisposable {
   private viaPort = 0;
   private operator: Operator | null = null;
   private running: Control | null = null;
+  private ownPurges: Purges | null = null;
   private waiting: (() => void)[] = [];
 
   constructor(options: WorldOptions) {
@@ -103,6 +111,12 @@ export class World implements AsyncDisposable {
     return this.running;
   }
 
+  /** Delivers purges as the operator does. */
+  get purges(): Purges {
+    const { sessions, compiler } = this.control;
+    return (this.ownPurges ??= new Purges({ sessions, units: () => compiler.units(), clock: systemClock }));
+  }
+
   async startOperator(): Promise<void> {
     const { log } = this;
     const print = (line: string): void => {
@@ -111,14 +125,8 @@ export class World implements AsyncDisposable {
     };
     const { operatorFlags } = this.options;
     if (this.options.via === 'in-process') {
-      const ingress = ingressOptionsOf(readOperatorSettings(argv({ files: this.manifests, ...operatorFlags }), {}));
-      const compiling = { portMode: 'files', ingress } as const;
-      this.running = await startControl({
-        source: await folderSource(this.manifests, compiling),
-        compiling,
-        log,
-        print,
-      });
+      const settings = readOperatorSettings(argv({ files: this.manifests, ...operatorFlags }), {});
+      this.running = (await startFolderControl(settings, { proxy: null, log, print })).control;
     } else {
       if (this.operatorPort === 0) {
         this.operatorPort = await reservePort();
@@ -133,6 +141,7 @@ export class World implements AsyncDisposable {
       };
       const listen = `127.0.0.1:${this.operatorPort}`;
       this.operator = await startOperator(readOperatorSettings(argv({ ...flags, listen }), {}), {
+        ...(this.options.extensions && { extensions: this.options.extensions }),
         loadRouter,
         log,
         print,
@@ -151,6 +160,8 @@ export class World implements AsyncDisposable {
 
   async stopOperator(): Promise<void> {
     await (this.operator ?? this.running)?.[Symbol.asyncDispose]();
+    this.ownPurges?.[Symbol.dispose]();
+    this.ownPurges = null;
     this.operator = null;
     this.running = null;
   }
@@ -182,6 +193,7 @@ export class World implements AsyncDisposable {
     const { log } = this;
     this.proxies[index] = await startProxy(settings, {
       log,
+      ...(this.options.features && { features: this.options.features }),
       fatal: (error) => log.error({ err: error }, 'fatal'),
       ...(via === 'in-process' ? { source: () => localSource(this.control.sessions, settings.name, log) } : {}),
     });

@@ -1,20 +1,23 @@
 // A status writer with the real compile and status code, and a fake clock. The API server is a map that stores what is
 // applied, and the test decides what the proxies run.
 
-import type { ApiRequest } from '#operator/kubernetes/client.ts';
-import { ApiError } from '#operator/kubernetes/client.ts';
+import { logTo } from '#proxy/process/log.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
+import { gatewayWriter } from '#operator/dialects/gateway-api/status/writer.ts';
+import { ingressWriter } from '#operator/dialects/ingress/status.ts';
+import { type ApiRequest, ApiError } from '#operator/kubernetes/client.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
-import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
-import { ingressOfFiles, type IngressOptions } from '#operator/compile/ingress/options.ts';
+import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { AckState, SessionAcks } from '#operator/status/acks.ts';
-import { createStatusTable, type StatusChange, type StatusTable } from '#operator/status/status.ts';
+import type { StatusChange, StatusTable } from '#operator/status/status.ts';
 import type { PublishedAddress } from '#operator/status/writing/addresses.ts';
-import { storedConditions } from '#operator/status/writing/status-body.ts';
 import { StatusWriter } from '#operator/status/writing/status-writer.ts';
 import type { ObjectChange } from '#operator/store/store.ts';
-import { logTo } from '#proxy/process/log.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import { createCompiler, createStatusTable } from './extensions.ts';
 import { FakeClock } from './fake-clock.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
@@ -71,10 +74,11 @@ export class WriterWorld implements Disposable {
     });
     for (const object of objects) this.store(object);
     for (const [key, status] of Object.entries(before)) this.overwrite(key, status, ['easegress/easegress']);
-    const { controller: controllerName, adoptedController } = ingressOfFiles;
-    const conditions = (key: string) =>
-      storedConditions(key, this.statusOf(key), { className: 'easegress', controllerName, adoptedController });
-    this.statuses = createStatusTable(() => 0, conditions);
+    const controllers = { controllerName: ingressOfFiles.controller, adoptedController: easegressGatewayController };
+    this.statuses = createStatusTable(
+      () => 0,
+      (key) => this.writer.stored(key),
+    );
     const leadership: Leadership = {
       leading: true,
       mayWrite: () => this.mayWrite,
@@ -98,7 +102,8 @@ export class WriterWorld implements Disposable {
       },
       addresses,
       className: 'easegress',
-      gatewayApi: { controllerName, adoptedController },
+      kinds,
+      writers: [ingressWriter, (deps) => gatewayWriter(deps, controllers)],
       instance: 'operator-1',
       fleetKnown: () => this.fleetKnown,
       clock: this.clock,

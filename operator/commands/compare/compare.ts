@@ -14,6 +14,7 @@ import { type Difference, differences, lastingDifferences, statusOf } from './di
 import { IngressPaths } from './ingress-paths.ts';
 import { type GroupedProbe, selectProbes } from './probes.ts';
 import { send } from './send.ts';
+import { ingressFields } from '#operator/settings/ingress.ts';
 
 const address = 'the address of a gateway without a path, such as https://203.0.113.7';
 const gateway = z
@@ -55,7 +56,7 @@ export const compareFields = {
   limit: upTo(100_000).prefault('1000').describe('maximum number of different requests'),
   timeout: upTo(600).prefault('10').describe('seconds to wait for an answer'),
   ...commandFields,
-  nginxClass: commandFields.nginxClass.describe('class of the Ingresses to compare; default: nginx'),
+  nginxClass: ingressFields.nginxClass.describe('class of the Ingresses to compare; default: nginx'),
 };
 
 type Settings = z.infer<z.ZodObject<typeof compareFields>>;

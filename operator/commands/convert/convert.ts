@@ -85,12 +85,11 @@ function forConversion(asked: CommandArguments, terminal: Terminal): CommandArgu
 
 /** Oldest first. Another class is left out, because its Ingresses may be meant for another audience. */
 function ingressesOf(input: Input, further: readonly string[]): { ingresses: ReadIngress[]; notes: string[] } {
-  const around = { defaultCertificate: false, nginx: input.compiler.ingress?.nginx };
   const ingresses: ReadIngress[] = [];
   const others = new Map<string, number>();
   for (const raw of input.objects) {
     if (raw.kind !== 'Ingress') continue;
-    const { value, diagnostics } = parseObject(raw, around);
+    const { value, diagnostics } = parseObject(raw, input.compiler);
     if (value?.kind !== 'Ingress') continue;
     const name = statedClass(raw) ?? input.className;
     if (name === input.className || further.includes(name) || value.spec.nginx?.isNginxClass === true) {

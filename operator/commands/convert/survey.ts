@@ -1,13 +1,14 @@
 // What Ingresses decide together about a host: who has each path, and which certificate it has. Routes have no such
 // dependencies on each other, so the converter writes the outcome into each of them.
 
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { anyHost, hostsOfIngress, placeKey } from '#operator/compile/ingress/claims.ts';
 import { certifiedHosts, coveredByTls } from '#operator/compile/ingress/tls-hosts.ts';
 import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/parse-object.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
-import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 export interface ReadIngress {
   readonly raw: RawObject;
@@ -61,7 +62,7 @@ export function surveyOf(ingresses: readonly ReadIngress[], objects: readonly Ra
     host,
     service(namespace, name) {
       const raw = services.get(keyOf({ kind: 'Service', namespace, name }));
-      const value = raw === undefined ? null : parseObject(raw).value;
+      const value = raw === undefined ? null : parseObject(raw, { kinds, portMode: 'files' }).value;
       return value?.kind === 'Service' ? value.spec : null;
     },
   };

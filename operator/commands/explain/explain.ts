@@ -20,18 +20,19 @@ import {
   waitsFor,
   type Explain,
   type ListenerAnswer,
+  publicPortsOf,
 } from './request.ts';
 import { callText } from './function-calls.ts';
-import { claimsOf, hostsOfListener } from './host-claims.ts';
-import { judge } from '../judge.ts';
+import { hostsOfListener, claimsByObject } from './host-claims.ts';
+import { judge, type Judgement } from '../judge.ts';
 import type { PlacedFinding } from '../placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from '../print.ts';
-import { publicPortsOf } from './public-ports.ts';
 import { routeFindings } from './route-findings.ts';
 import { debugAddresses, readStates } from '../read-debug.ts';
-import { readInput } from '../read-input.ts';
+import { readInput, type Input } from '../read-input.ts';
 import { stateLines } from '../state-lines.ts';
 import type { Terminal } from '../terminal.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 
 export const explainFields = {
   ...commandFields,
@@ -80,7 +81,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const shown = (knowsSidecars ? answers : answers.map(awaitingSidecars)).map((answer): Answer => ({
     ...answer,
     hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],
-    findings: routeFindings(answer, sources),
+    findings: routeFindings(answer, { ...sources, kinds }),
     ...onPath(answer, live),
   }));
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
@@ -202,4 +203,14 @@ function upstreamText(
 
 function listed(title: string, entries: readonly string[]): string[] {
   return entries.length === 0 ? [] : [`  ${title}`, ...entries.map((entry) => `    ${entry}`)];
+}
+
+/** Explains why each object that declares the host does not serve it, as far as the objects show. */
+function claimsOf(host: string, input: Input, { findings, units, statuses }: Judgement): string[] {
+  return claimsByObject(host, { ...input, units, statuses }).flatMap(({ object, reason }) => {
+    const title = `${object.kind} ${object.namespace}/${object.name}`;
+    if (reason !== null) return [`${title}: ${reason}`];
+    const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
+    return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
+  });
 }

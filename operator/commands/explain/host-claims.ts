@@ -1,30 +1,29 @@
 // Finds the objects that declare an unserved host. After a 404, users usually want to know why their object is ignored.
 
+import { hostText } from '#proxy/contract/host-text.ts';
 import type { AnyUnit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
-import { hostText } from '#proxy/contract/host-text.ts';
+import type { CompiledUnit } from '#operator/compile/result.ts';
+import type { ReadOptions, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import type { Judgement } from '../judge.ts';
+import type { ObjectStatus } from '#operator/status/status.ts';
 import { whyNotOurs } from '../not-ours.ts';
-import { findingLines } from '../print.ts';
-import type { Input } from '../read-input.ts';
 
 /** The maximum number of lines shown. */
 const most = 20;
 
-/** The kinds that claimsByObject() reads. */
-export const claimingKinds = [
-  'FunctionSpec',
-  'Gateway',
-  'GatewayClass',
-  'GRPCRoute',
-  'HTTPRoute',
-  'HTTPServer',
-  'Ingress',
-  'IngressClass',
-  'KnativeIngress',
-  'ListenerSet',
-];
+/** The kinds that claimsByObject() reads, sorted by name. */
+export function claimingKinds(kinds: Kinds): string[] {
+  const claiming = kinds.all.filter(({ explain }) => explain?.hosts !== undefined);
+  return claiming.map(({ kind }) => kind).toSorted((a, b) => a.localeCompare(b, 'en'));
+}
+
+interface ClaimSources {
+  readonly objects: readonly RawObject[];
+  readonly compiler: ReadOptions;
+  readonly units: ReadonlyMap<string, CompiledUnit>;
+  readonly statuses: ReadonlyMap<string, ObjectStatus>;
+}
 
 interface Claim {
   readonly object: RawObject;
@@ -32,24 +31,11 @@ interface Claim {
   readonly reason: string | null;
 }
 
-/** Explains why each object that declares the host does not serve it, as far as the objects show. */
-export function claimsOf(host: string, input: Input, { findings, units, statuses }: Judgement): string[] {
-  return claimsByObject(host, { ...input, units, statuses }).flatMap(({ object, reason }) => {
-    const title = `${object.kind} ${object.namespace}/${object.name}`;
-    if (reason !== null) return [`${title}: ${reason}`];
-    const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
-    return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
-  });
-}
-
-export function claimsByObject(
-  host: string,
-  { objects, compiler, units, statuses }: Pick<Input, 'objects' | 'compiler'> & Omit<Judgement, 'findings'>,
-): Claim[] {
+export function claimsByObject(host: string, { objects, compiler, units, statuses }: ClaimSources): Claim[] {
   const why = whyNotOurs(objects, compiler);
   const served = listenersByOrigin(units);
   const asked = hostName(host);
-  const stating = objects.filter((object) => hostsOf(object).some((stated) => covers(stated, asked)));
+  const stating = objects.filter((object) => hostsOf(object, compiler.kinds).some((stated) => covers(stated, asked)));
   return stating.slice(0, most).map((object) => {
     const reason = why(object);
     if (reason !== null) return { object, reason: `not served here: ${reason}` };
@@ -63,7 +49,7 @@ export function claimsByObject(
 }
 
 /** As clients name them: `port 8443 (https)`. */
-function listenersByOrigin(units: Judgement['units']): Map<string, Set<string>> {
+function listenersByOrigin(units: ClaimSources['units']): Map<string, Set<string>> {
   const served = new Map<string, Set<string>>();
   for (const { unit } of units.values()) {
     if (unit.kind !== 'owner') continue;
@@ -75,34 +61,15 @@ function listenersByOrigin(units: Judgement['units']): Map<string, Set<string>> 
   return served;
 }
 
-function hostsOf({ kind, spec }: RawObject): string[] {
-  if (kind === 'FunctionSpec') {
-    const hosts = mappings([spec['route']]).flatMap((route) => route['hosts']);
-    return hosts.filter((host) => typeof host === 'string').map(hostName);
-  }
-  if (['Gateway', 'ListenerSet', 'HTTPRoute', 'GRPCRoute'].includes(kind)) {
-    const hosts = [spec['hostnames'], mappings(spec['listeners']).map(({ hostname }) => hostname)].flat();
-    return hosts.filter((host) => typeof host === 'string').map(hostName);
-  }
-  if (kind === 'KnativeIngress') {
-    const hosts = mappings(spec['rules']).flatMap((rule) => rule['hosts']);
-    return hosts.filter((host) => typeof host === 'string').map((host) => hostName(host));
-  }
-  if (kind !== 'HTTPServer' && kind !== 'Ingress') return [];
-  return mappings(spec['rules'])
-    .flatMap((rule) => [rule['host'], ...mappings(rule['hosts']).map(({ value }) => value)])
-    .filter((host) => typeof host === 'string' && host !== '')
-    .map((host) => hostName(String(host)));
+function hostsOf({ kind, spec }: RawObject, kinds: Kinds): string[] {
+  const stated = kinds.get(kind)?.explain?.hosts?.(spec) ?? [];
+  return stated.flatMap((host) => (typeof host === 'string' && host !== '' ? hostName(host) : []));
 }
 
 /** A wildcard counts whatever it stands for: this only says where to look. */
 function covers(stated: string, host: string): boolean {
   if (stated.startsWith('*')) return host.endsWith(stated.slice(1));
   return stated.endsWith('*') ? host.startsWith(stated.slice(0, -1)) : stated === host;
-}
-
-function mappings(value: unknown): Readonly<Record<string, unknown>>[] {
-  return Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : [];
 }
 
 /** A listener's hosts, shown when the requested one is not among them. */

@@ -5,6 +5,8 @@ import type { ExplainedUpstream, Explanation, Question } from '#proxy/contract/e
 import { isSidecarListener } from '#proxy/contract/sidecar.ts';
 import type { AnyUnit, Unit } from '#proxy/contract/units.ts';
 import { hostName } from '#proxy/primitives/host-name.ts';
+import type { ReadOptions } from '#operator/resources/kind.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 import { callsOf, type FunctionCall } from './function-calls.ts';
 
 /** `listener` is the name of a unit. */
@@ -24,7 +26,7 @@ export interface Request extends Pick<Question, 'method' | 'headers' | 'ip'> {
   readonly place: Place;
   /** What the proxy adds to all ports. The place may name a port with or without it. */
   readonly portOffset?: number;
-  /** From public-ports.ts. The place may name either port. */
+  /** From publicPortsOf(). The place may name either port. */
   readonly publicPorts?: ReadonlyMap<number, number>;
 }
 
@@ -146,4 +148,9 @@ function suits(listener: Unit<'listener'>, { port, scheme }: Place): boolean {
 
 function byPort(a: Unit<'listener'>, b: Unit<'listener'>): number {
   return portOf(a) - portOf(b) || (a.name < b.name ? -1 : 1);
+}
+
+/** The port that clients use, by the port on the proxies, where the two differ. */
+export function publicPortsOf(services: readonly RawObject[], options: ReadOptions): ReadonlyMap<number, number> {
+  return new Map(options.kinds.all.flatMap(({ explain }) => [...(explain?.publicPorts?.(services, options) ?? [])]));
 }

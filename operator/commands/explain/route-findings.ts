@@ -5,11 +5,13 @@ import { z } from 'zod';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { causesFirst } from '#operator/resources/finding.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { claimingKinds } from './host-claims.ts';
 import { keyOfTitle, placeOf, type ListenerAnswer } from './request.ts';
 
 interface Sources<Finding> {
+  readonly kinds: Kinds;
   readonly units: ReadonlyMap<string, CompiledUnit>;
   readonly objectOf: (key: string) => RawObject | undefined;
   readonly findingsOf: (key: string) => readonly Finding[];
@@ -37,7 +39,8 @@ export function routeFindings<Finding extends Diagnostic>(answer: ListenerAnswer
   for (const { message } of found) {
     for (const [title, kind = ''] of message.matchAll(/\b([A-Z][A-Za-z]+) [\w.-]+\/[\w.-]+/g)) {
       const key = keyOfTitle(title);
-      if (keys.has(key) || (route !== null && kind !== 'FunctionSpec' && claimingKinds.includes(kind))) continue;
+      if (keys.has(key) || (route !== null && kind !== 'FunctionSpec' && claimingKinds(from.kinds).includes(kind)))
+        continue;
       keys.add(key);
       found.push(...findingsOf(key));
     }

@@ -14,6 +14,7 @@ import { type ChartValues, chartValues } from './chart-values.ts';
 import { type ControllerConfig, findControllerConfig } from './controller-config.ts';
 import { readNginxInput } from './nginx-input.ts';
 import { ingressReport, optionLine, valuesFile } from './report.ts';
+import { ingressFields } from '#operator/settings/ingress.ts';
 
 export const migrateFields = {
   configmap: z
@@ -22,7 +23,7 @@ export const migrateFields = {
     .default('')
     .describe("print chart values for the controller's ConfigMap; takes namespace/name if it is not found"),
   ...commandFields,
-  nginxClass: commandFields.nginxClass.describe('class of the Ingresses to check; default: nginx'),
+  nginxClass: ingressFields.nginxClass.describe('class of the Ingresses to check; default: nginx'),
 };
 
 export async function migrateCommand(argv: readonly string[], given: Terminal): Promise<number> {

@@ -4,18 +4,33 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
+import { SettingsError } from '#proxy/process/flags.ts';
+import { readDocument } from '#operator/resources/documents.ts';
 import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { listFolder } from '#operator/sources/manifest-folder.ts';
 import { decodeText } from '#operator/sources/text.ts';
 import { documentTexts, readYaml, writeYaml } from '#operator/sources/yaml.ts';
-import { SettingsError } from '#proxy/process/flags.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { lines } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
-import { callApi, findingLine, objectRow, readObjectArguments, Refusal, selection } from './client.ts';
-import type { Change, ObjectArguments } from './client.ts';
-import { applyData, dataDocument, dataResourceOf, listedDeletions, namedDeletions } from './custom-data.ts';
-import type { DataDocument } from './custom-data.ts';
+import {
+  callApi,
+  findingLine,
+  objectRow,
+  readObjectArguments,
+  Refusal,
+  selection,
+  type Change,
+  type ObjectArguments,
+} from './client.ts';
+import {
+  applyData,
+  dataDocument,
+  dataResourceOf,
+  listedDeletions,
+  namedDeletions,
+  type DataDocument,
+} from './custom-data.ts';
 
 interface Document {
   readonly object: RawObject;
@@ -154,7 +169,7 @@ function readText(whole: string, file: string, input: Input): void {
           input.data.push(data);
           continue;
         }
-        const { objects, findings } = readDocument(item, '');
+        const { objects, findings } = readDocument(item, '', kinds);
         const [object] = objects;
         // The gateway reports the findings of objects that can be sent.
         if (object !== undefined) input.documents.push({ object, text: items === undefined ? part : writeYaml(item) });

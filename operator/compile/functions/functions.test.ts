@@ -3,13 +3,13 @@ import { type UnitContent, type UnitKind, unitKinds, unitReferences } from '#pro
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { functionLabel, readyLabel, revisionName } from '#operator/resources/function/revision.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
+import { redactedUnit } from '#operator/resources/redacted.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { base64 } from '#test/support/tls-manifests.ts';
-import { type CompilerOptions, createCompiler } from '../compile.ts';
 import { ingressOfFiles } from '../ingress/options.ts';
 import { functionsOfFiles } from './options.ts';
+import { redactedObject, createCompiler, type TestOptions } from '#test/support/extensions.ts';
 
 const inline = { runtime: 'inline', source: { inline: "export default () => new Response('hi')" } };
 
@@ -44,7 +44,7 @@ function tlsSecret(...names: string[]): RawObject {
 /** Also checks that the units are valid and complete, and that the order of arrival does not matter. */
 function compiled(
   objects: readonly RawObject[],
-  options: Partial<Pick<CompilerOptions, 'tenancy' | 'functions' | 'ingress'>> = {},
+  options: Partial<Pick<TestOptions, 'tenancy' | 'functions' | 'ingress'>> = {},
 ) {
   const [whole, stepwise] = [
     createCompiler({ portMode: 'files', ...options }),

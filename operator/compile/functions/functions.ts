@@ -12,7 +12,7 @@ import { escapePath } from '#proxy/primitives/request-path.ts';
 import { routeHosts, routePath } from '#operator/resources/function/route.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type Output, sameOutput, type Source } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { anyHost } from '../ingress/claims.ts';
 import type { HostMember } from '../ingress/hosts.ts';
 import type { IngressPort } from '../ingress/listeners.ts';
@@ -37,7 +37,7 @@ export const nameHeader = 'X-FaaS-Func-Name';
 /** Key: the FunctionSpec's object key. */
 export const functionCell: CellKind<Output> = {
   name: 'function',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'FunctionSpec'> | null;

@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
 import { knownUnit, reducedUnit } from '#operator/publish/known-unit.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { knativeIngress, privateRule, split } from '#test/support/knative-manifests.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { createCompiler } from '../compile.ts';
 import { functionsOfFiles } from './options.ts';
+import { readDocument, createCompiler } from '#test/support/extensions.ts';
 
 const host = 'f.default.svc.cluster.local';
 const route = (splits: readonly object[], metadata = {}) =>

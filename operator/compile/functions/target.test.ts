@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { functionLabel } from '#operator/resources/function/revision.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { createCompiler } from '../compile.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const service = (namespace: string) =>
   rawObject('Service', 'hooks', { selector: { a: 'b' }, ports: [{ name: 'http', port: 80 }] }, { namespace });

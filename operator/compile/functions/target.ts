@@ -3,28 +3,22 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { runnerService, usualMaxWorkers } from '#proxy/contract/function-unit.ts';
-import { expandedFunctionSchema, type ExpandedFunction } from '#proxy/filters/schemas.ts';
+import { expandedFunctionSchema } from '#proxy/filters/schemas.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import { digest, type Source } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
-import { find, objects, type Parsed } from '../inputs.ts';
-import type { Place } from '../references.ts';
+import { digest } from '../emit.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
+import type { FunctionTarget } from '../hooks.ts';
+import { find, objects, type Parsed, type Place } from '../inputs.ts';
 import { knativeRevisions } from './knative-revisions.ts';
 import { functionOptions } from './options.ts';
 import { type RevisionClaim, revisionsOf, sharesOf } from './revisions.ts';
 import { canRun } from './runner-units.ts';
 
-export interface FunctionTarget {
-  readonly spec: ExpandedFunction;
-  /** Its inputs include the state of the revisions, so that status can wait until proxies have switched. */
-  readonly source: Source;
-}
-
 /** Null if the function cannot be called. Key: its object key. */
 export const functionTargetCell: CellKind<FunctionTarget | null> = {
   name: 'function-target',
-  level: 2,
+  level: levels.objects,
   same: sameValue,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'FunctionSpec'> | null;
@@ -70,7 +64,7 @@ function ownRevisions(
 }
 
 /** The function that a filter names. */
-export function functionNamed(
+export function functionTarget(
   read: Reader,
   name: string,
   { object, path }: Place,

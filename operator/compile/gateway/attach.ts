@@ -5,9 +5,8 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { ParentRef } from '#operator/resources/gateway/shared.ts';
-import type { CellKind, Reader } from '../graph.ts';
-import { ingressOptions } from '../ingress/options.ts';
-import { objects } from '../inputs.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
+import { objects, watchedNamespaces } from '../inputs.ts';
 import type { AttachedListener, ParentReason, ParentVerdict, RouteAttachment } from './attachment.ts';
 import { parentOf } from './claims.ts';
 import { gatewayStateCell, type ListenerState } from './gateways.ts';
@@ -20,7 +19,7 @@ const unattached: RouteAttachment = { parents: [], listeners: [], diagnostics: [
 /** Key: the object key of an HTTPRoute or a GRPCRoute. */
 export const attachmentCell: CellKind<RouteAttachment> = {
   name: 'gateway-attachment',
-  level: 3,
+  level: levels.pipelines,
   same: sameValue,
   compute(key, read) {
     const { object, source } = read.get(objects, key) ?? {};
@@ -69,7 +68,7 @@ export function isMissingGateway(read: Reader, gateway: string): boolean {
 
 /** An object in a namespace that is not watched may exist. */
 function isMissing(read: Reader, key: string): boolean {
-  const { namespaces } = read.get(ingressOptions, '');
+  const namespaces = read.get(watchedNamespaces, '');
   return read.get(objects, key) === null && (namespaces.length === 0 || namespaces.includes(key.split('/')[1] ?? ''));
 }
 

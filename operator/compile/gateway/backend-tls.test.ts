@@ -3,7 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { compile, createCompiler } from '../compile.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
+import { gatewayFactsIn } from '../gateway-facts.ts';
 
 const key = 'BackendTLSPolicy/default/p';
 const ca = { group: '', kind: 'ConfigMap', name: 'ca' };
@@ -18,8 +19,8 @@ function policy(validation: object = {}, target: object = {}, name = 'p') {
   });
 }
 
-function reasons({ facts }: ReturnType<typeof compile>): (string | undefined)[] {
-  const found = facts?.get(key);
+function reasons(delta: ReturnType<typeof compile>): (string | undefined)[] {
+  const found = new Map(gatewayFactsIn(delta)).get(key);
   if (found?.kind !== 'policy') throw new Error('the policy has no facts');
   return [found.refused?.reason, found.unresolved?.reason];
 }

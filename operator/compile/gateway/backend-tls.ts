@@ -7,7 +7,7 @@ import type { PolicyTarget } from '#operator/resources/gateway/backend-tls-polic
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type Output, sameOutput } from '../emit.ts';
 import type { PolicyFacts } from '../gateway-facts.ts';
-import type { CellKind, InputKind, Reader } from '../graph.ts';
+import { type CellKind, type InputKind, type Reader, levels } from '../graph.ts';
 import type { Group } from '../group.ts';
 import { find, objects, type Parsed } from '../inputs.ts';
 import { clientCertificateCell } from './client-certificate.ts';
@@ -74,7 +74,7 @@ function hasPort(read: Reader, { namespace, name }: Origin, section: string): bo
 /** Findings and facts of a policy. Key: its object key. */
 export const backendTlsPolicyCell: CellKind<Output> = {
   name: 'backend-tls-policy',
-  level: 2,
+  level: levels.objects,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'BackendTLSPolicy'> | null;
@@ -92,7 +92,7 @@ export const backendTlsPolicyCell: CellKind<Output> = {
     return {
       units: [],
       diagnostics: [...parsed.diagnostics, ...trust.diagnostics, ...faults.map(({ finding }) => finding)],
-      facts: { kind: 'policy', ...(refused && { refused }), ...(unresolved && { unresolved }) },
+      facts: { kind: 'policy', ...(refused && { refused }), ...(unresolved && { unresolved }) } satisfies PolicyFacts,
     };
   },
 };

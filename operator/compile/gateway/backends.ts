@@ -4,17 +4,17 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Origin, PipelineContent } from '#proxy/contract/units.ts';
 import { functionSchema } from '#proxy/filters/schemas.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import { ownGroup } from '#operator/resources/index.ts';
 import type { FilterEntry } from '#operator/resources/pipeline.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
 import type { Source } from '../emit.ts';
-import { functionNamed } from '../functions/target.ts';
 import type { Fault, RouteReference } from '../gateway-facts.ts';
 import { refusal } from '../grants.ts';
 import type { Reader } from '../graph.ts';
+import { functionNamed } from '../hooks.ts';
 import { externalTarget } from '../ingress/external-name.ts';
 import { ingressOptions } from '../ingress/options.ts';
-import { find } from '../inputs.ts';
+import { find, watchedNamespaces } from '../inputs.ts';
 import { pipelineCell } from '../pipelines.ts';
 import { hasErrors, serviceInCluster } from '../references.ts';
 import { backendTlsOf } from './backend-tls.ts';
@@ -62,7 +62,7 @@ export function backendOf(read: Reader, ref: BackendReference, use: BackendUse):
   const group = ref.group ?? '';
   const kind = ref.kind ?? 'Service';
   if (group === '' && kind === 'Service') return serviceBackend(read, ref, use);
-  const ours = resourceKindsByName.get('Pipeline')?.group;
+  const ours = ownGroup;
   if (group !== ours || (kind !== 'Pipeline' && kind !== 'FunctionSpec')) {
     const message = `kind ${JSON.stringify(kind)} of group ${JSON.stringify(group)} cannot be a backend; use a Service, or a Pipeline or FunctionSpec with \`group: ${ours}\``;
     return invalid(use, 'InvalidKind', diagnostic('BackendInvalid', use.route, `${use.path}.kind`, message));
@@ -175,6 +175,7 @@ function serversOf(
       inner === null
         ? externalTarget({ ...service, ports: port === undefined ? [] : [port] }, number, {
             ...read.get(ingressOptions, ''),
+            namespaces: read.get(watchedNamespaces, ''),
             namespace,
           })
         : { refused: `which is in the cluster; use \`name: ${inner.name}\` and \`namespace: ${inner.namespace}\`` };

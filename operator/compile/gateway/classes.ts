@@ -5,10 +5,12 @@ import { formatPath } from '#operator/resources/finding.ts';
 import { defaultFleet, fleetAnnotation, placementAnnotation } from '#operator/resources/gateway/placement.ts';
 import { type Output, sameOutput } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import type { ClassFacts } from '../gateway-facts.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { type IngressOptions, ingressOptions } from '../ingress/options.ts';
 import { find } from '../inputs.ts';
 import type { Placement } from './attachment.ts';
+import { gatewayOptions, adoptedController } from './options.ts';
 
 export type ClassState =
   | { readonly state: 'ours'; readonly placement: Placement }
@@ -25,9 +27,8 @@ export function classOf(read: Reader, name: string): ClassState {
     return classByName && name === className ? shared : { state: 'missing' };
   }
   const { object, source } = parsed;
-  const { controller, adoptedController } = read.get(ingressOptions, '');
-  if (object === null || ![controller, adoptedController].includes(object.spec.controllerName))
-    return { state: 'other' };
+  const controllers = [read.get(ingressOptions, '').controller, adoptedController(read.get(gatewayOptions, ''))];
+  if (object === null || !controllers.includes(object.spec.controllerName)) return { state: 'other' };
   const refused = (path: readonly string[], message: string): ClassState => ({
     state: 'refused',
     finding: diagnostic('GatewayNotAccepted', source.origin, formatPath(path), message),
@@ -73,7 +74,7 @@ export function missingClassRemedy(name: string, { className, controller }: Ingr
 /** Key: the object key. */
 export const gatewayClassCell: CellKind<Output> = {
   name: 'gateway-class',
-  level: 1,
+  level: levels.lookups,
   same: sameOutput,
   compute(key, read) {
     const name = key.slice(key.lastIndexOf('/') + 1);
@@ -81,11 +82,12 @@ export const gatewayClassCell: CellKind<Output> = {
     if (object === null) return { units: [], diagnostics };
     const found = classOf(read, name);
     if (found.state === 'ours') {
-      return { units: [], diagnostics, facts: { kind: 'class', ownAddresses: found.placement.kind === 'separate' } };
+      const facts: ClassFacts = { kind: 'class', ownAddresses: found.placement.kind === 'separate' };
+      return { units: [], diagnostics, facts };
     }
     if (found.state !== 'refused') return { units: [], diagnostics: [] };
     const refused = { reason: 'InvalidParameters', message: found.finding.message } as const;
-    const facts = { kind: 'class', refused, ownAddresses: false } as const;
+    const facts: ClassFacts = { kind: 'class', refused, ownAddresses: false };
     return { units: [], diagnostics: [...diagnostics, found.finding], facts };
   },
 };

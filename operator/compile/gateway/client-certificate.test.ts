@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { rawObject } from '#test/support/objects.ts';
-import { compile } from '../compile.ts';
+import { compile } from '#test/support/extensions.ts';
 
 it('reports a client certificate in another namespace that has no grant', () => {
   const gateway = rawObject('Gateway', 'web', {

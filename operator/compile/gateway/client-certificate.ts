@@ -3,7 +3,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { refusal } from '../grants.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { find } from '../inputs.ts';
 import { pairOf } from '../secret-pairs.ts';
 
@@ -16,7 +16,7 @@ const path = 'spec.tls.backend.clientCertificateRef';
 /** Null if the Gateway names none. Key: `namespace/name` of the Gateway. */
 export const clientCertificateCell: CellKind<ClientCertificate | null> = {
   name: 'client-certificate',
-  level: 2,
+  level: levels.objects,
   same: sameValue,
   compute(key, read) {
     const [namespace = '', name = ''] = key.split('/');

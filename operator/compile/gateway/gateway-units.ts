@@ -9,7 +9,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
 import { type GatewayFacts, isUsable, type ListenerFacts, type WantedService } from '../gateway-facts.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import { ingressOptions } from '../ingress/options.ts';
 import { objects, type Parsed, portClaims } from '../inputs.ts';
@@ -30,7 +30,7 @@ const nothing: Output = { units: [], diagnostics: [] };
 /** Key: the object key. */
 export const gatewayCell: CellKind<Output> = {
   name: 'gateway',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(objectKey, read) {
     const key = objectKey.slice(objectKey.indexOf('/') + 1);
@@ -123,7 +123,7 @@ function serviceOf(state: GatewayState, spec: GatewaySpec): WantedService | unde
 /** Numbers of routes by listener. Key: the object key of a Gateway or ListenerSet. */
 const attachedCell: CellKind<readonly (readonly [listener: string, routes: number])[]> = {
   name: 'gateway-attached',
-  level: 5,
+  level: levels.hosts,
   same: sameValue,
   compute(key, read) {
     const counts = new Map<string, number>();
@@ -140,7 +140,7 @@ const attachedCell: CellKind<readonly (readonly [listener: string, routes: numbe
 /** A cell of its own, so that an edit of one route does not count all routes again. Key: the object key. */
 const validRouteCell: CellKind<boolean> = {
   name: 'gateway-route-valid',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(key, read) {
     const object = read.get(objects, key)?.object;
@@ -151,7 +151,7 @@ const validRouteCell: CellKind<boolean> = {
 /** Key: `namespace/name` of the Gateway. */
 const gatewayUnitsCell: CellKind<Output> = {
   name: 'gateway-units',
-  level: 7,
+  level: levels.servers,
   same: sameOutput,
   compute(key, read) {
     const parsed = findGateway(read, key);
@@ -217,7 +217,7 @@ function defaultCertificate(listeners: readonly ListenerState[], port: number): 
 /** The listener unit of a folder's port whose settings come from a Gateway. Key: the port. */
 export const gatewayPortCell: CellKind<Output> = {
   name: 'gateway-port',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     if (read.get(fleetInput, '') !== null || read.get(portClaims, key) !== null) return nothing;

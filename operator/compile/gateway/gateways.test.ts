@@ -6,9 +6,9 @@ import { fleetAnnotation, gatewayServiceName, placementAnnotation } from '#opera
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { type CompilerOptions, createCompiler } from '../compile.ts';
-import type { GatewayApiFacts, GatewayFacts } from '../gateway-facts.ts';
+import { type GatewayApiFacts, type GatewayFacts, gatewayFactsIn } from '../gateway-facts.ts';
 import { ingressOfFiles } from '../ingress/options.ts';
+import { createCompiler, type TestOptions } from '#test/support/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -43,7 +43,7 @@ function gatewayClass(annotations: Record<string, string>, spec: Fields = {}): R
   return rawObject('GatewayClass', 'easegress', whole, { namespace: '', annotations });
 }
 
-function cluster(servicesIn: string | null = 'system'): CompilerOptions {
+function cluster(servicesIn: string | null = 'system'): TestOptions {
   const trusting = { name: 'http', port: 80, trustedPeers: ['10.0.0.0/8'] };
   const read = readFleetPorts(JSON.stringify([trusting, { name: 'https', port: 443, https: true }]));
   if ('faults' in read) throw new Error(read.faults.join('\n'));
@@ -55,11 +55,11 @@ function cluster(servicesIn: string | null = 'system'): CompilerOptions {
   };
 }
 
-function world(objects: readonly RawObject[], options?: CompilerOptions) {
+function world(objects: readonly RawObject[], options?: TestOptions) {
   const compiler = createCompiler(options);
   const facts = new Map<string, GatewayApiFacts | null | undefined>();
   const apply = (changes: Parameters<typeof compiler.update>[0]): void => {
-    for (const [key, value] of compiler.update(changes).facts ?? []) facts.set(key, value);
+    for (const [key, value] of gatewayFactsIn(compiler.update(changes))) facts.set(key, value);
   };
   const update = (...changed: readonly RawObject[]) => apply(changed.map((object) => ({ type: 'upsert', object })));
   update(...objects);

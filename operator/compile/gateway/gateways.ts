@@ -9,7 +9,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { fleetInput } from '../fleet.ts';
 import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../gateway-facts.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { listenerOf } from '../port-settings.ts';
 import { isStrict } from '../tenancy/hosts.ts';
 import type { Placement, ServedListener } from './attachment.ts';
@@ -82,7 +82,7 @@ interface Judging {
 /** Null if the Gateway does not exist or is not ours. Key: `namespace/name`. */
 export const gatewayStateCell: CellKind<GatewayState | null> = {
   name: 'gateway-state',
-  level: 2,
+  level: levels.objects,
   same: sameValue,
   compute(key, read) {
     const parsed = findGateway(read, key);

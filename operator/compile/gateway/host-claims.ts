@@ -4,7 +4,7 @@
 
 import type { HostMatch, Origin } from '#proxy/contract/units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { objects } from '../inputs.ts';
 import { parentOf } from './claims.ts';
 import { classOf } from './classes.ts';
@@ -32,7 +32,7 @@ export function isOnSharedPorts(read: Reader, { kind, namespace, name }: Origin)
 /** Key: the object key of a Gateway or ListenerSet. */
 const isSharedCell: CellKind<boolean> = {
   name: 'gateway-is-shared',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(key, read) {
     const gateway = read.get(objects, `Gateway/${gatewayBehind(read, key)}`)?.object;
@@ -47,7 +47,7 @@ const isSharedCell: CellKind<boolean> = {
 /** Keeps other edits of a route from settling all hosts of its domain again. Key: the route's object key. */
 const parentsCell: CellKind<readonly string[]> = {
   name: 'route-parents',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before.join() === after.join(),
   compute(key, read) {
     const object = read.get(objects, key)?.object;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, createCompiler } from '../compile.ts';
 import type { CompileDelta } from '../result.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 type Pick = <T>(...choices: readonly T[]) => T;
 

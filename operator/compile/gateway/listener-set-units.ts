@@ -3,7 +3,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { type Output, sameOutput } from '../emit.ts';
 import type { Fault, ListenerSetFacts, ListenerSetRefusal } from '../gateway-facts.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { objects, type Parsed } from '../inputs.ts';
 import { isMissingGateway } from './attach.ts';
 import { gatewayOf } from './claims.ts';
@@ -13,7 +13,7 @@ import { type GatewayState, gatewayStateCell, type SetState } from './gateways.t
 /** Key: the object key. */
 export const listenerSetCell: CellKind<Output> = {
   name: 'listener-set',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'ListenerSet'> | null;

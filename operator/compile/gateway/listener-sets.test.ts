@@ -3,8 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile } from '../compile.ts';
 import { mostSetListeners } from './listener-sets.ts';
+import { compile } from '#test/support/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -3,7 +3,7 @@
 
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { CellKind, InputKind, Reader } from '../graph.ts';
+import { type CellKind, type InputKind, type Reader, levels } from '../graph.ts';
 import type { Group } from '../group.ts';
 import { ingressPortCell } from '../ingress/listeners.ts';
 import { ingressOptions } from '../ingress/options.ts';
@@ -58,7 +58,7 @@ export function pathKey(placeKey: string): string {
 
 const eldersCell: CellKind<readonly (readonly [order: string, route: Origin])[]> = {
   name: 'match-elders',
-  level: 1,
+  level: levels.lookups,
   same: sameValue,
   compute(key, read) {
     const elders: [string, Origin][] = [];

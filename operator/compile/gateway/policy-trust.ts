@@ -8,7 +8,7 @@ import { authorityFault } from '#proxy/primitives/crypto/key-pair.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { BackendTlsPolicySpec } from '#operator/resources/gateway/backend-tls-policy.ts';
 import type { Fault, PolicyFacts } from '../gateway-facts.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { find } from '../inputs.ts';
 import { valueIn } from '../value-units.ts';
 
@@ -26,7 +26,7 @@ interface Trust extends Omit<PolicyFacts, 'kind'> {
 /** Key: `namespace/name` of the policy. */
 export const trustCell: CellKind<Trust> = {
   name: 'policy-trust',
-  level: 1,
+  level: levels.lookups,
   same: sameValue,
   compute(key, read) {
     const [namespace = '', name = ''] = key.split('/');

@@ -34,7 +34,10 @@ export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }
 }
 
 /** In a folder, the oldest Gateway with a valid listener on the port decides its settings. Reads only inputs. */
-export function portOfGateways(read: Reader, port: string): { gateway: string; settings: PortSettings } | null {
+export function portOfGateways(
+  read: Reader,
+  port: string,
+): { gateway: string; title: string; settings: PortSettings } | null {
   const ingress = read.get(ingressOptions, '');
   if (port === String(ingress.private)) return null;
   for (const [, gateway] of read.get(gatewayPorts, port)?.entries() ?? []) {
@@ -48,7 +51,8 @@ export function portOfGateways(read: Reader, port: string): { gateway: string; s
     if (listener === undefined) continue;
     const https = listener.protocol === 'HTTPS';
     const clients = https ? clientValidationOf(read, source.origin, spec, listener.port) : noValidation;
-    if (!lacksAuthority(clients)) return { gateway, settings: ownPortSettings(read, https, clients) };
+    if (!lacksAuthority(clients))
+      return { gateway, title: `Gateway ${gateway}`, settings: ownPortSettings(read, https, clients) };
   }
   return null;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, createCompiler } from '../compile.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -5,19 +5,19 @@
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
+import { isService } from '#operator/resources/gateway/shared.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import type { RouteFacts } from '../gateway-facts.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import { objects, type Parsed } from '../inputs.ts';
-import { isService } from '../mesh/claims.ts';
-import { type MeshRoute, meshRouteCell } from '../mesh/routes.ts';
 import type { CompiledUnit } from '../result.ts';
 import { seniority } from '../tenancy/areas.ts';
 import { isStrict } from '../tenancy/hosts.ts';
 import { attachmentCell } from './attach.ts';
 import type { AttachedListener, RouteAttachment, ServedListener } from './attachment.ts';
 import { backendIdentity } from './client-certificate.ts';
+import { serviceParents, type ServiceParents } from './hooks.ts';
 import { hostMatchOf } from './hostnames.ts';
 import { claimKeys, olderRoute } from './match-claims.ts';
 import { matchesOf, type RouteObject } from './matches.ts';
@@ -47,14 +47,14 @@ const notOurs: Output = { units: [], diagnostics: [] };
 /** Key: the route's object key. */
 export const routeCell: CellKind<Output> = {
   name: 'gateway-route',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as ParsedRoute | null;
     if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
     const route = parsed.object;
     const attachment = read.get(attachmentCell, key);
-    const mesh = route.spec.parentRefs.some(isService) ? read.get(meshRouteCell, key) : null;
+    const mesh = route.spec.parentRefs.some(isService) ? (read.provided(serviceParents)[0]?.(read, key) ?? null) : null;
     if (attachment.parents.length === 0 && mesh === null) {
       return attachment.diagnostics.length === 0
         ? notOurs
@@ -211,7 +211,7 @@ function duplicates({ read, parsed, route }: Compiling, { listeners }: RouteAtta
 function factsOf(
   { route, actions, excess, serving }: Compiling,
   attachment: RouteAttachment,
-  mesh: MeshRoute | null,
+  mesh: ServiceParents | null,
 ): RouteFacts {
   const problems = [...actions.problems, ...(mesh?.problems ?? [])];
   const serves = (parent: string, sections: readonly string[]): boolean =>

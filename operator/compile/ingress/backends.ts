@@ -9,9 +9,9 @@ import type { ServiceSpec } from '#operator/resources/service.ts';
 import { externalTarget } from './external-name.ts';
 import type { Reader } from '../graph.ts';
 import { ingressOptions } from './options.ts';
-import { find, type Parsed } from '../inputs.ts';
+import { find, type Parsed, type Place, watchedNamespaces } from '../inputs.ts';
 import { servicePipeline } from '../pipelines.ts';
-import { type Place, type ServiceReference, serviceNamed, spokenOf } from '../references.ts';
+import { type ServiceReference, serviceNamed, spokenOf } from '../references.ts';
 import type { CompiledUnit } from '../result.ts';
 
 interface ServedBackend {
@@ -91,7 +91,11 @@ function poolOf(
 ): Target | { readonly missing: Diagnostic } {
   if (service?.type === 'ExternalName') {
     const { namespace } = place.object;
-    const target = externalTarget(service, port, { ...read.get(ingressOptions, ''), namespace });
+    const target = externalTarget(service, port, {
+      ...read.get(ingressOptions, ''),
+      namespaces: read.get(watchedNamespaces, ''),
+      namespace,
+    });
     if ('url' in target) return { fields: { timeout: defaultTimeout, servers: [{ url: target.url }] } };
     const title = `Service ${place.object.namespace}/${name}`;
     const message = `${title} is of type ExternalName and points to ${service.externalName || 'nothing'}, ${target.refused}`;

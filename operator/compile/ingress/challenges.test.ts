@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { createCompiler } from '../compile.ts';
 import { ingressOfFiles } from './options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const backend = { service: { name: 's', port: { number: 80 } } };
 

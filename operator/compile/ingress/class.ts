@@ -6,7 +6,7 @@ import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import { type Output, sameOutput } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { defaultClasses, type DefaultClassClaim } from './claims.ts';
 import { memberOrigin } from './member-id.ts';
 import { ingressOptions } from './options.ts';
@@ -23,7 +23,7 @@ const ours: ServedState = { served: true, diagnostics: [] };
 /** Key: the Ingress's object key. */
 export const servedCell: CellKind<ServedState> = {
   name: 'ingress-served',
-  level: 2,
+  level: levels.objects,
   same: sameValue,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'Ingress'> | null;
@@ -84,7 +84,7 @@ type ClassState = 'ours' | 'other' | 'parameters' | 'missing';
 /** Key: the name of the class. */
 const classStateCell: CellKind<ClassState> = {
   name: 'ingress-class-state',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(name, read) {
     const { object } = find(read, 'IngressClass', '', name) ?? {};
@@ -98,7 +98,7 @@ const classStateCell: CellKind<ClassState> = {
 /** Name of the default class, `` if there is none. As in Kubernetes, the newest is used, then the first by name. */
 const defaultClassCell: CellKind<string> = {
   name: 'default-ingress-class',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(_, read) {
     let newest: DefaultClassClaim | null = null;
@@ -112,7 +112,7 @@ const defaultClassCell: CellKind<string> = {
 /** Findings about IngressClasses of this controller. Key: the object key of the IngressClass. */
 export const classCell: CellKind<Output> = {
   name: 'ingress-class',
-  level: 1,
+  level: levels.lookups,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'IngressClass'> | null;

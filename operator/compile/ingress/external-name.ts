@@ -4,10 +4,12 @@
 
 import { serviceNameLabel } from '#operator/resources/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/service.ts';
-import type { IngressOptions } from './options.ts';
 import { portNamed, serviceInCluster, spokenOf } from '../references.ts';
 
-interface ExternalNameOptions extends Pick<IngressOptions, 'externalNames' | 'namespaces'> {
+interface ExternalNameOptions {
+  readonly externalNames: boolean;
+  /** The watched namespaces; empty = all. */
+  readonly namespaces: readonly string[];
   /** Namespace of the Service. */
   readonly namespace: string;
 }

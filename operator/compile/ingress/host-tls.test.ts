@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { noNginxClass } from '#operator/nginx/options.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { object } from '#test/support/manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
 import { base64, inline } from '#test/support/tls-manifests.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { compile } from '../compile.ts';
 import { ingressOfFiles } from './options.ts';
+import { readDocument, compile } from '#test/support/extensions.ts';
 
 type Documents = Readonly<Record<string, unknown>>[];
 

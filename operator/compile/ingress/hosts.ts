@@ -5,19 +5,20 @@
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { HostMatch, OwnerContent, PathContent, RuleContent } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { certificateCell, hasCertificate, secretUseCell } from './tls.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
+import type { CompiledUnit } from '../result.ts';
+import { certificateCell } from '../secret-pairs.ts';
+import { isStrict, mayAnswerFor } from '../tenancy/hosts.ts';
 import { challengedNamespace } from './challenges.ts';
 import { challengedHost, hostMatches, hostOfKey, type IngressHostClaim, isPrivateKey } from './claims.ts';
 import { hostTlsOf, type HostTlsReading } from './host-tls.ts';
 import { ingressPortCell } from './listeners.ts';
+import { memberOrigin } from './member-id.ts';
 import { type NginxShare, nginxShares } from './nginx-host.ts';
 import { withPlainOwner } from './nginx-substitutes.ts';
-import { memberOrigin } from './member-id.ts';
 import { oldestOf, servedMembers } from './order.ts';
-import type { CompiledUnit } from '../result.ts';
-import { isStrict, mayAnswerFor } from '../tenancy/hosts.ts';
+import { hasCertificate, secretUseCell } from './tls.ts';
 
 export interface HostMember {
   /** See member-id.ts. */
@@ -48,7 +49,7 @@ interface HostTable {
 /** Key: as for the claims. */
 export const hostTableCell: CellKind<HostTable> = {
   name: 'ingress-host-table',
-  level: 6,
+  level: levels.hostTables,
   same: sameValue,
   compute(key, read) {
     const claims = Array.from(servedMembers(read, key), ([, claim]) => claim);
@@ -124,7 +125,7 @@ function permitted(read: Reader, key: string): (claim: IngressHostClaim) => bool
 /** The share of a member in a host. Key: `id key-of-the-claims`. */
 export const hostShareCell: CellKind<HostMember | null> = {
   name: 'ingress-host-share',
-  level: 7,
+  level: levels.servers,
   same: sameValue,
   compute(key, read) {
     const space = key.indexOf(' ');
@@ -153,7 +154,7 @@ export function challengeName(id: string, host: string): string {
 /** The owner units of a host or of its challenges. Key: as for the claims. */
 export const ingressOwnerCell: CellKind<Output> = {
   name: 'ingress-owner',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const { members } = read.get(hostTableCell, key);

@@ -10,8 +10,9 @@ import { ingressPrefix } from '#operator/resources/ingress/annotations.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { routed } from '#test/support/routed.ts';
-import { type Compiler, createCompiler } from '../compile.ts';
+import { type Compiler } from '../compile.ts';
 import { ingressOfFiles, type IngressOptions } from './options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const hosts = ['a.io', 'b.a.io', '*.a.io', ''];
 const paths = ['/', '/x', '/x/', '/x/y', '/xy'];

@@ -7,16 +7,20 @@ import { openPath } from '#proxy/contract/open-path.ts';
 import type { PathContent, RuleContent } from '#proxy/contract/units.ts';
 import type { IngressBackend, IngressSpec } from '#operator/resources/ingress/ingress.ts';
 import { withoutFailedKeys } from '#operator/resources/ingress/nginx-annotations.ts';
-import { refusesRequests } from './nginx-claims.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
-import { closedOwners } from './closed.ts';
-import { bypassFindings } from '../gateway/ingress-findings.ts';
-import { routeBefore } from '../gateway/match-claims.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
+import { backendNamed } from '../hooks.ts';
 import { serverBefore } from '../hosts.ts';
+import { objects, type Parsed } from '../inputs.ts';
+import type { CompiledUnit } from '../result.ts';
+import { seniority } from '../tenancy/areas.ts';
+import { hostRefusal } from '../tenancy/hosts.ts';
+import { withTenantsFormat } from '../tenancy/log-formats.ts';
 import { ingressBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, hostsOfIngress, type HostPath } from './claims.ts';
 import { servedCell } from './class.ts';
+import { closedOwners } from './closed.ts';
+import { competingRoutes } from './hooks.ts';
 import {
   challengeName,
   hostShareCell,
@@ -29,6 +33,7 @@ import {
 import { ingressPortCell } from './listeners.ts';
 import { memberTitle } from './member-id.ts';
 import { canaryFindings } from './nginx-canary.ts';
+import { refusesRequests } from './nginx-claims.ts';
 import { isAffected } from './nginx-host.ts';
 import { plainMatch } from './nginx-paths.ts';
 import { NginxRoutes, type RulePaths } from './nginx-routes.ts';
@@ -36,17 +41,11 @@ import { withSubstitute } from './nginx-substitutes.ts';
 import { ingressOptions } from './options.ts';
 import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
 import { lostHosts, secretFindings } from './tls.ts';
-import { objects, type Parsed } from '../inputs.ts';
-import { meshBackend } from '../mesh/ingress.ts';
-import type { CompiledUnit } from '../result.ts';
-import { seniority } from '../tenancy/areas.ts';
-import { hostRefusal } from '../tenancy/hosts.ts';
-import { withTenantsFormat } from '../tenancy/log-formats.ts';
 
 /** Key: the Ingress's object key. */
 export const ingressCell: CellKind<Output> = {
   name: 'ingress',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'Ingress'> | null;
@@ -112,7 +111,9 @@ function compileIngress(
     diagnostics.push(...conflicts(parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
     diagnostics.push(...routeFindings(read, parsed, host, kept));
     if (spec.nginx !== null && refusesRequests(spec.nginx))
-      diagnostics.push(...bypassFindings(read, source.origin, host));
+      diagnostics.push(
+        ...read.provided(competingRoutes).flatMap((routes) => routes.bypassFindings(read, source.origin, host)),
+      );
   }
   const idle = served === 0 && winners.size > 0;
   if (idle) diagnostics.push(allTaken(parsed, [...winners]));
@@ -228,7 +229,10 @@ function createBackends(read: Reader, parsed: Parsed<'Ingress'>, keys: Set<strin
     routed(backend, path) {
       if (parsed.object?.spec.settings.mesh !== true || backend.kind !== 'service')
         return this.pipelineOf(backend, path);
-      const made = meshBackend(read, backend.name, { object: parsed.source.origin, path: `${path}.service.name` });
+      const made = backendNamed(read, 'meshService', backend.name, {
+        object: parsed.source.origin,
+        path: `${path}.service.name`,
+      });
       diagnostics.push(...made.diagnostics);
       return made.pipeline;
     },
@@ -289,8 +293,10 @@ function routeFindings(
 ): Diagnostic[] {
   const order = seniority(source.origin, object?.createdAt ?? '');
   return paths.flatMap(({ key, path, rule }) => {
-    const route = routeBefore(read, { host, key }, order);
-    if (route === null) return [];
+    const [route] = read
+      .provided(competingRoutes)
+      .flatMap((routes) => routes.routeBefore(read, { host, key }, order) ?? []);
+    if (route === undefined) return [];
     const message = `${route.kind} ${route.namespace}/${route.name} also has ${path.type} ${path.path} of ${host} and takes precedence on the ports of its Gateway; remove one of the two paths`;
     return [diagnostic('PathConflict', source.origin, `spec.rules[${rule.index}].http.paths[${path.index}]`, message)];
   });

@@ -8,14 +8,14 @@ import { defaultKeepAlive } from '#operator/resources/http-server.ts';
 import { intermediateCiphers, intermediateCurves } from '#operator/resources/tls.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
 import { fleetInput } from '../fleet.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
+import { portClaims, defaultSecret } from '../inputs.ts';
+import { settingsOf } from '../listeners.ts';
+import { listenerOf } from '../port-settings.ts';
+import { certificateCell } from '../secret-pairs.ts';
 import { ingresses } from './claims.ts';
 import { isServed } from './class.ts';
 import { ingressOptions } from './options.ts';
-import { certificateCell } from './tls.ts';
-import { portClaims } from '../inputs.ts';
-import { settingsOf } from '../listeners.ts';
-import { listenerOf } from '../port-settings.ts';
 
 export const ingressPorts = ['http', 'https', 'private'] as const;
 export type IngressPort = (typeof ingressPorts)[number];
@@ -27,7 +27,7 @@ const loopback = /^(?:127(?:\.\d+){3}|::1|localhost)$/;
 /** Name of the listener for Ingress hosts, or null. Key: an IngressPort. */
 export const ingressPortCell: CellKind<string | null> = {
   name: 'ingress-port',
-  level: 3,
+  level: levels.pipelines,
   same: (before, after) => before === after,
   compute(port, read) {
     const options = read.get(ingressOptions, '');
@@ -45,7 +45,7 @@ export const ingressPortCell: CellKind<string | null> = {
 /** Whether the HTTPS port asks all clients for certificates. Key: ``. */
 export const portVerifiesClientsCell: CellKind<boolean> = {
   name: 'ingress-port-verifies-clients',
-  level: 3,
+  level: levels.pipelines,
   same: (before, after) => before === after,
   compute: (_, read) => (settingsOf(read, String(read.get(ingressOptions, '').https))?.clientAuth ?? 'none') !== 'none',
 };
@@ -53,11 +53,12 @@ export const portVerifiesClientsCell: CellKind<boolean> = {
 /** Key: an IngressPort. */
 export const ingressListenerCell: CellKind<Output> = {
   name: 'ingress-listener',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(port, read) {
     const options = read.get(ingressOptions, '');
-    const { className, defaultCertificate } = options;
+    const { className } = options;
+    const defaultCertificate = read.get(defaultSecret, '');
     const number = options[port as IngressPort];
     const name = read.get(ingressPortCell, port);
     // Ports of a fleet, an HTTPServer or a Gateway already have a listener unit.

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { noNginxClass } from '#operator/nginx/options.ts';
 import { redactedUnit } from '#operator/resources/redacted.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
-import { compile } from '../compile.ts';
 import { ingressOfFiles } from './options.ts';
+import { readDocument, compile } from '#test/support/extensions.ts';
 
 type Texts = Record<string, string>;
 

@@ -2,11 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
 import { noNginxClass } from '#operator/nginx/options.ts';
 import { blockDirectives, syntaxes } from '#operator/nginx/snippets/directives.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
-import { compile } from '../compile.ts';
 import { ingressOfFiles } from './options.ts';
+import { readDocument, compile } from '#test/support/extensions.ts';
 
 /** Of the Ingress `b`. */
 function findings(documents: Readonly<Record<string, unknown>>[], snippets = true): string {

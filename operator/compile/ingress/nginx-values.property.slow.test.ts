@@ -4,13 +4,12 @@ import { unitKinds } from '#proxy/contract/units.ts';
 import { catalogue } from '#operator/nginx/catalogue.ts';
 import { noNginxClass } from '#operator/nginx/options.ts';
 import { translate } from '#operator/nginx/translate.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { service } from '#test/support/ingress-manifests.ts';
 import { companionsOf } from '#test/support/nginx-companions.ts';
 import { nginxIngress } from '#test/support/nginx-world.ts';
 import { routed } from '#test/support/routed.ts';
-import { createCompiler } from '../compile.ts';
 import { ingressOfFiles } from './options.ts';
+import { readDocument, createCompiler } from '#test/support/extensions.ts';
 
 const long = [200, 300, 1100, 4090, 9000, 20_000].map((length) => 'a'.repeat(length));
 const pieces = [

@@ -1,8 +1,6 @@
 // Settings of the operator for Ingresses: ports, classes and permissions. Constant for the lifetime of a compiler.
 
-import { knativeClassFor } from '#operator/knative/options.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
-import { easegressGatewayController } from '#operator/resources/gateway/gateway-class.ts';
 import { ingressController } from '#operator/resources/ingress/class.ts';
 import type { InputKind } from '../graph.ts';
 
@@ -19,8 +17,6 @@ export interface IngressOptions {
   /** Both ports always listen, so that a new Ingress does not affect others. */
   readonly alwaysOpen: boolean;
   readonly controller: string;
-  /** A further controller whose GatewayClasses are served. */
-  readonly adoptedController: string | null;
   /** Value of the deprecated annotation. With `classByName`, also a class that needs no IngressClass object. */
   readonly className: string;
   readonly classByName: boolean;
@@ -28,13 +24,7 @@ export interface IngressOptions {
   readonly classless: boolean;
   /** Allow Services of type ExternalName as backends. */
   readonly externalNames: boolean;
-  /** Watched namespaces; [] means all. */
-  readonly namespaces: readonly string[];
-  /** `namespace/name` of the Secret with the default certificate. */
-  readonly defaultCertificate: string | null;
   readonly nginx: NginxOptions;
-  /** Class of the Knative Ingresses to serve. Null = none. */
-  readonly knativeClass: string | null;
 }
 
 /** For a folder of manifests, whose Ingresses need no IngressClass. */
@@ -46,15 +36,11 @@ export const ingressOfFiles: IngressOptions = {
   publicHttps: 8443,
   alwaysOpen: false,
   controller: ingressController,
-  adoptedController: easegressGatewayController,
   className: 'easegress',
   classByName: true,
   classless: true,
   externalNames: false,
-  namespaces: [],
-  defaultCertificate: null,
   nginx: noNginxClass,
-  knativeClass: knativeClassFor('easegress'),
 };
 
 /** Key: ``. */

@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { nginxPrefix } from '#operator/nginx/catalogue.ts';
 import { noNginxClass } from '#operator/nginx/options.ts';
-import { parseObject } from '#operator/resources/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { testAuthority } from '#test/support/tls.ts';
 import { base64 } from '#test/support/tls-manifests.ts';
-import { createCompiler } from '../compile.ts';
 import { ingressClaims } from './claims.ts';
 import { ingressOfFiles, type IngressOptions } from './options.ts';
+import { parseObject, createCompiler } from '#test/support/extensions.ts';
 
 const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 's', port: { number: 80 } } } }];
 
@@ -29,8 +28,15 @@ function compiled(...objects: readonly ReturnType<typeof rawObject>[]) {
   return compiledWith({}, ...objects);
 }
 
-function compiledWith(options: Partial<IngressOptions>, ...objects: readonly ReturnType<typeof rawObject>[]) {
-  const compiler = createCompiler({ portMode: 'files', ingress: { ...ingressOfFiles, ...options } });
+function compiledWith(
+  { defaultCertificate, ...options }: Partial<IngressOptions> & { defaultCertificate?: string },
+  ...objects: readonly ReturnType<typeof rawObject>[]
+) {
+  const compiler = createCompiler({
+    portMode: 'files',
+    ...(defaultCertificate && { defaultCertificate }),
+    ingress: { ...ingressOfFiles, ...options },
+  });
   compiler.update(objects.map((object) => ({ type: 'upsert', object }) as const));
   const content = (name: string) => compiler.units().get(name)?.unit.content;
   return {

@@ -5,23 +5,20 @@
 // because thousands of hosts may share it.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import type { CertificateContent } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { emit, type Output, sameOutput } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
+import { type Place, defaultSecret } from '../inputs.ts';
+import { secretFault, secretPair } from '../secret-pairs.ts';
+import { isUnopposed } from '../tenancy/hosts.ts';
 import { secretUses, tlsHostClaims } from './claims.ts';
 import { isServed } from './class.ts';
 import { memberOrigin, memberTitle } from './member-id.ts';
-import { isUnopposed } from '../tenancy/hosts.ts';
-import { ingressOptions } from './options.ts';
 import { oldestOf } from './order.ts';
-import type { Place } from '../references.ts';
-import { secretFault, secretPair } from '../secret-pairs.ts';
 
 /** The Secret with the certificate for a host, `` if there is none. Key: a host of a TLS entry. */
 const tlsHostCell: CellKind<string> = {
   name: 'ingress-tls-host',
-  level: 5,
+  level: levels.hosts,
   same: (before, after) => before === after,
   compute(host, read) {
     let unruled = '';
@@ -48,7 +45,7 @@ function isForeign(read: Reader, host: string, { id, member }: { id: string; mem
 /** For a host that no TLS entry of the Ingress lists: one of its certificates, or the default one, is valid for it. */
 export function hasCertificate(read: Reader, id: string, host: string): boolean {
   if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
-  const { defaultCertificate } = read.get(ingressOptions, '');
+  const defaultCertificate = read.get(defaultSecret, '');
   return defaultCertificate !== null && isValidFor(read, defaultCertificate, host);
 }
 
@@ -71,7 +68,7 @@ interface SecretUseState {
 /** Key: `namespace/name` of the Secret. */
 export const secretUseCell: CellKind<SecretUseState> = {
   name: 'secret-use',
-  level: 6,
+  level: levels.hostTables,
   same: sameValue,
   compute(secret, read) {
     const names = new Set<string>();
@@ -84,22 +81,6 @@ export const secretUseCell: CellKind<SecretUseState> = {
       }
     }
     return { names: [...names].toSorted(), carrier };
-  },
-};
-
-/** The certificate unit of a Secret. Key: `namespace/name`. */
-export const certificateCell: CellKind<Output> = {
-  name: 'ingress-certificate',
-  level: 7,
-  same: sameOutput,
-  compute(key, read) {
-    const reading = secretPair(read, key);
-    if ('code' in reading) return { units: [], diagnostics: [] };
-    const { secret, pair } = reading;
-    const { names } = read.get(secretUseCell, key);
-    const { certificate, key: privateKey, notBefore, notAfter } = pair;
-    const content: CertificateContent = { certificate, key: privateKey, names: [...names], notBefore, notAfter };
-    return { units: [emit('certificate', `certificate/${key}/tls`, content, [secret.source])], diagnostics: [] };
   },
 };
 

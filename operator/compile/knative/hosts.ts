@@ -6,7 +6,7 @@ import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { type KnativeRule, knativeRoutes } from '#operator/knative/routes.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import type { CellKind, InputKind, Reader } from '../graph.ts';
+import { type CellKind, type InputKind, type Reader, levels } from '../graph.ts';
 import type { Group } from '../group.ts';
 import { serverBefore } from '../hosts.ts';
 import { hostMatches, privateKey } from '../ingress/claims.ts';
@@ -39,7 +39,7 @@ export function knativeClaims(
 /** Key: the host. */
 export const knativeHolderCell: CellKind<Origin | null> = {
   name: 'knative-holder',
-  level: 5,
+  level: levels.hosts,
   same: sameValue,
   compute(host, read) {
     const [match = null] = hostMatches(host);

@@ -4,14 +4,13 @@
 import { describe, expect, it } from 'vitest';
 import { unitKinds } from '#proxy/contract/units.ts';
 import { joinedPaths, knativeBounds, type KnativePath } from '#operator/knative/routes.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { hostRule, ingress, service, tlsSecret } from '#test/support/ingress-manifests.ts';
 import { gatewayAlias, knativeIngress, privateRule, publicRule, split } from '#test/support/knative-manifests.ts';
 import { routed } from '#test/support/routed.ts';
 import { testAuthority } from '#test/support/tls.ts';
-import { createCompiler } from '../compile.ts';
 import { ingressOfFiles } from '../ingress/options.ts';
 import type { Tenancy } from '../tenancy/options.ts';
+import { readDocument, createCompiler } from '#test/support/extensions.ts';
 
 const privateHost = 'edge-private.gateway.svc.cluster.local';
 const listeners = { public: 'listener/default/*:8080', private: 'listener/default/127.0.0.1:8081' };

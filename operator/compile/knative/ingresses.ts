@@ -15,7 +15,7 @@ import { toDiagnostics } from '#operator/resources/finding.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
 import { endpointsCell } from '../endpoints.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { hostMatches } from '../ingress/claims.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import { type IngressPort, ingressPortCell, ingressPorts } from '../ingress/listeners.ts';
@@ -32,7 +32,7 @@ import { KnativePipelines } from './pipelines.ts';
 /** Key: the object's key. Objects of other classes are not parsed, and have neither units nor findings. */
 export const knativeIngressCell: CellKind<Output> = {
   name: 'knative-ingress',
-  level: 8,
+  level: levels.routes,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'KnativeIngress'> | null;

@@ -2,7 +2,7 @@
 // objects of a namespace have the same service or canary, the older one counts.
 
 import type { Origin } from '#proxy/contract/units.ts';
-import type { ParentRef } from '#operator/resources/gateway/shared.ts';
+import { isService } from '#operator/resources/gateway/shared.ts';
 import {
   accountsOf,
   meshBounds,
@@ -95,11 +95,6 @@ function entryOf(service: MeshService, namespace: string): DirectoryEntry {
     accounts: accountsOf(service),
     guests: guests.map((guest) => `${guest.namespace}/${guest.name}`),
   };
-}
-
-/** The Gateway API writes the core group as '' or as `core`. */
-export function isService({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): boolean {
-  return kind === 'Service' && (group === '' || group === 'core');
 }
 
 export function meshService(read: Reader, namespace: string, name: string): ServiceClaim | null {

@@ -3,7 +3,7 @@
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import { globalTenant, referredService } from '#operator/resources/service-mesh.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { type DirectoryEntry, meshEntries } from './claims.ts';
 
 /** By name, in order. */
@@ -12,7 +12,7 @@ type Directory = ReadonlyMap<string, DirectoryEntry>;
 /** The services of a namespace, without their policies. Key: the namespace. */
 export const directoryCell: CellKind<Directory> = {
   name: 'mesh-directory',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => sameValue([...before.values()], [...after.values()]),
   compute(namespace, read) {
     const entries = new Map<string, DirectoryEntry>();

@@ -2,19 +2,15 @@
 // pipeline as the sidecars of its callers. Only objects in the namespace of the service can do this, which is why every
 // sidecar admits the gateway.
 
-import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Reader } from '../graph.ts';
-import { hasErrors, type Place } from '../references.ts';
+import type { PathBackend } from '../hooks.ts';
+import type { Place } from '../inputs.ts';
+import { hasErrors } from '../references.ts';
 import { meshService } from './claims.ts';
 import { meshPipeline, targetCell } from './target.ts';
 
-interface MeshBackend {
-  /** Null if the path answers 503. */
-  readonly pipeline: string | null;
-  readonly diagnostics: readonly Diagnostic[];
-}
-
-export function meshBackend(read: Reader, name: string, { object, path }: Place): MeshBackend {
+export function meshBackend(read: Reader, name: string, { object, path }: Place): PathBackend {
   const { namespace } = object;
   const pipeline = name.includes('/') ? null : meshPipeline(read, namespace, name);
   if (pipeline !== null) return { pipeline, diagnostics: [] };

@@ -7,7 +7,7 @@ import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
 import type { MeshCanary } from '#operator/resources/service-mesh.ts';
 import { digest, emit, type Output, sameOutput } from '../emit.ts';
 import { addressesOf } from '../endpoints.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { find, serviceSlices } from '../inputs.ts';
 import { writtenBy } from '../tenancy/addresses.ts';
 import { canariesOf, meshService } from './claims.ts';
@@ -30,7 +30,7 @@ export function selects({ selector }: MeshCanary, service: string): boolean {
 /** Key: as for targetCell. */
 export const membersCell: CellKind<Output> = {
   name: 'mesh-members',
-  level: 2,
+  level: levels.objects,
   same: sameOutput,
   compute(key, read) {
     const [namespace = '', name = '', subset = name] = key.split('/');

@@ -4,8 +4,8 @@ import { unitKinds, unitReferences } from '#proxy/contract/units.ts';
 import { Views } from '#operator/publish/views.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, createCompiler } from '../compile.ts';
 import type { CompileDelta } from '../result.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 const mesh = (spec: Record<string, unknown>, namespace = 'shop', name = 'mesh'): RawObject =>
   rawObject('ServiceMesh', name, spec, { namespace });

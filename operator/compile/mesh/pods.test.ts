@@ -3,10 +3,9 @@
 import { describe, expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { meshServiceLabel, sidecarLabel } from '#operator/resources/pod.ts';
-import { readDocument } from '#operator/sources/documents.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, createCompiler } from '../compile.ts';
 import type { CompileDelta } from '../result.ts';
+import { readDocument, compile, createCompiler } from '#test/support/extensions.ts';
 
 const beta = { name: 'beta', selector: { matchServices: ['stock'], matchInstanceLabels: { version: 'v2' } } };
 const mesh = rawObject('ServiceMesh', 'shop', { services: [{ name: 'stock' }], canaries: [beta] });

@@ -2,7 +2,7 @@
 
 import type { EndpointSliceSpec } from '#operator/resources/endpoint-slice.ts';
 import { meshServiceLabel, sidecarLabel } from '#operator/resources/pod.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { find, serviceSlices } from '../inputs.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -18,7 +18,7 @@ export function podLabels(read: Reader, namespace: string, service: string, { ta
 /** What to say about a ready Pod without a sidecar, or null if there is none. Key: `namespace/service`. */
 export const missingSidecarCell: CellKind<string | null> = {
   name: 'mesh-missing-sidecar',
-  level: 2,
+  level: levels.objects,
   same: Object.is,
   compute(key, read) {
     const [namespace = '', service = ''] = key.split('/');

@@ -6,17 +6,17 @@ import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { Origin, PathContent } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { ParentRef } from '#operator/resources/gateway/shared.ts';
+import { type ParentRef, isService } from '#operator/resources/gateway/shared.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { Source } from '../emit.ts';
 import type { ParentFacts, RouteReference } from '../gateway-facts.ts';
 import type { BackendReference } from '../gateway/backends.ts';
+import type { ServiceParents } from '../gateway/hooks.ts';
 import { type Match, matchesOf } from '../gateway/matches.ts';
-import { RuleActions, type RuleBackend, type RuleProblem, type RuleTarget } from '../gateway/rule-actions.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { RuleActions, type RuleBackend, type RuleTarget } from '../gateway/rule-actions.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { find, objects, type Parsed } from '../inputs.ts';
-import type { CompiledUnit } from '../result.ts';
-import { isService, meshService } from './claims.ts';
+import { meshService } from './claims.ts';
 import { targetCell } from './target.ts';
 
 interface ServiceRoute {
@@ -24,14 +24,9 @@ interface ServiceRoute {
   readonly matches: readonly { readonly conditions: Match['conditions']; readonly targets: readonly RuleTarget[] }[];
 }
 
-/** The route's own cell returns the units and findings, together with those for its Gateways. */
-export interface MeshRoute {
-  readonly parents: readonly ParentFacts[];
+interface MeshRoute extends ServiceParents {
   /** By the name of each parent that accepts it. */
   readonly byService: Readonly<Record<string, ServiceRoute>>;
-  readonly pipelines: readonly CompiledUnit[];
-  readonly findings: readonly Diagnostic[];
-  readonly problems: readonly RuleProblem[];
 }
 
 const place = { scheme: 'http', port: 80, gateway: '' } as const;
@@ -39,7 +34,7 @@ const place = { scheme: 'http', port: 80, gateway: '' } as const;
 /** Null if no parent is a service of the mesh. Key: the route's object key. */
 export const meshRouteCell: CellKind<MeshRoute | null> = {
   name: 'mesh-route',
-  level: 7,
+  level: levels.servers,
   same: sameValue,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'> | null;

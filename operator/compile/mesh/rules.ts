@@ -4,7 +4,7 @@ import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import { openPath } from '#proxy/contract/open-path.ts';
 import type { HostMatch, PathContent } from '#proxy/contract/units.ts';
 import { emit, type Output, sameOutput, type Source } from '../emit.ts';
-import type { CellKind } from '../graph.ts';
+import { type CellKind, levels } from '../graph.ts';
 import { isTooLarge, sizeFinding } from '../unit-size.ts';
 import { meshRoutes, meshService } from './claims.ts';
 import { answer, compileFilters } from './pipeline.ts';
@@ -19,7 +19,7 @@ interface MeshRule extends Output {
 /** Key: `namespace/service/local`, or `…/remote` for callers in other namespaces, which cannot use the short name. */
 export const meshRuleCell: CellKind<MeshRule> = {
   name: 'mesh-rule',
-  level: 8,
+  level: levels.routes,
   same: (before, after) => sameOutput(before, after) && before.excess?.message === after.excess?.message,
   compute(key, read) {
     const [namespace = '', name = '', reach] = key.split('/');

@@ -14,7 +14,7 @@ import {
   referredService,
 } from '#operator/resources/service-mesh.ts';
 import { type Output, sameOutput } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { objects, type Parsed } from '../inputs.ts';
 import { canariesOf, meshService } from './claims.ts';
 import { admits, directoryCell, servicesNamed } from './directory.ts';
@@ -34,7 +34,7 @@ interface Checking {
 /** Key: the object key. */
 export const serviceMeshCell: CellKind<Output> = {
   name: 'service-mesh',
-  level: 9,
+  level: levels.sidecars,
   same: sameOutput,
   compute(key, read) {
     const parsed = read.get(objects, key) as Parsed<'ServiceMesh'> | null;

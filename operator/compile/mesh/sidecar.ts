@@ -3,10 +3,15 @@
 //   outgoing listener ◀── owner ──▶ the rule of each service that it may call (rules.ts) ──▶ target.ts
 //   incoming listener ◀── owner ──▶ a rule with its callers (security.ts) ──▶ rate limit, application
 
-import { applicationHost, sidecarAudience, sidecarListener, sidecarPorts } from '#proxy/contract/sidecar.ts';
-import type { SidecarSide } from '#proxy/contract/sidecar.ts';
+import {
+  applicationHost,
+  sidecarAudience,
+  sidecarListener,
+  sidecarPorts,
+  type SidecarSide,
+} from '#proxy/contract/sidecar.ts';
 import { emit, type Output, sameOutput } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { ownerContent } from '../ingress/hosts.ts';
 import type { CompiledUnit } from '../result.ts';
 import { meshService, type ServiceClaim } from './claims.ts';
@@ -18,7 +23,7 @@ import { incomingPaths, incomingTls } from './security.ts';
 /** Key: `namespace/service`. */
 export const sidecarCell: CellKind<Output> = {
   name: 'mesh-sidecar',
-  level: 9,
+  level: levels.sidecars,
   same: sameOutput,
   compute(key, read) {
     const [namespace = '', name = ''] = key.split('/');

@@ -8,7 +8,7 @@ import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { ResiliencePolicy } from '#operator/resources/resilience.ts';
 import type { MeshCanary, MeshService } from '#operator/resources/service-mesh.ts';
 import { emit, type Output, sameOutput, type Source } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { canariesOf, meshService, type ServiceClaim } from './claims.ts';
 import { membersCell, membersName, selects } from './members.ts';
 import { compileFilters, type MeshFilter } from './pipeline.ts';
@@ -32,7 +32,7 @@ export function meshPipeline(read: Reader, namespace: string, service: string): 
  */
 export const targetCell: CellKind<Target> = {
   name: 'mesh-target',
-  level: 3,
+  level: levels.pipelines,
   same: (before, after) => sameOutput(before, after) && sameValue(before.findings, after.findings),
   compute(key, read) {
     const [namespace = '', name = '', subset] = key.split('/');

@@ -1,7 +1,7 @@
 // Bounds the ServiceRegistries of a namespace, because each holds connections and responses in the operator.
 
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import type { CellKind, InputKind } from '../graph.ts';
+import { type CellKind, type InputKind, levels } from '../graph.ts';
 import type { Group } from '../group.ts';
 
 export const mostRegistries = 64;
@@ -12,7 +12,7 @@ export const registryClaims: InputKind<Group<string> | null> = { name: 'registry
 /** The names of those that are used. A cell of its own, so that one more refused object does not run all others. */
 export const admittedRegistries: CellKind<readonly string[]> = {
   name: 'admitted-registries',
-  level: 1,
+  level: levels.lookups,
   same: sameValue,
   compute(namespace, read) {
     const claims = read.get(registryClaims, namespace)?.entries() ?? [];

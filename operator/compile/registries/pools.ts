@@ -9,9 +9,9 @@ import { type DiscoveredAddress, discoveredKey } from '#operator/resources/regis
 import { digest, emit, type Output, sameOutput, type Source } from '../emit.ts';
 import { serviceEndpoints } from '../endpoints.ts';
 import { refusal } from '../grants.ts';
-import type { CellKind, InputKind, Reader } from '../graph.ts';
-import { find } from '../inputs.ts';
-import type { Place } from '../references.ts';
+import { type CellKind, type InputKind, type Reader, levels } from '../graph.ts';
+import type { Discovery } from '../hooks.ts';
+import { find, type Place } from '../inputs.ts';
 import { isTenants } from './registry.ts';
 
 /** By the key of the DiscoveredService. Null if this replica has not heard of the service yet. */
@@ -26,20 +26,10 @@ type Lookup = readonly [namespace: string, registry: string, service: string, ta
 /** The key of an endpoints unit of a Service, and what is looked up in registries. */
 type Feeds = readonly [service: string | null, lookups: readonly Lookup[]];
 
-interface PoolPlace extends Place {
-  readonly from: Origin;
-}
-
-export interface Discovery {
-  /** Name of the unit. Null if the pool names no usable registry. */
-  readonly endpoints: string | null;
-  readonly found: readonly Diagnostic[];
-}
-
 const noDiscovery: Discovery = { endpoints: null, found: [] };
 
 /** `service`: the key of the endpoints of the pool's Service. */
-export function discoveryOf(read: Reader, pool: Pool, service: string | null, place: PoolPlace): Discovery {
+export function discoveryOf(read: Reader, pool: Pool, service: string | null, place: Required<Place>): Discovery {
   const { serviceRegistry = '', serviceName = '', serverTags, registries = [] } = pool;
   if (serviceRegistry === '' && serviceName === '' && serverTags.length + registries.length === 0) return noDiscovery;
   const found: Diagnostic[] = [];
@@ -74,7 +64,7 @@ export function discoveryOf(read: Reader, pool: Pool, service: string | null, pl
 }
 
 /** A registry with errors counts, so that a wrong edit of it changes no pool. */
-function registryNamed(read: Reader, written: string, { object, path, from }: PoolPlace): Origin | Diagnostic {
+function registryNamed(read: Reader, written: string, { object, path, from }: Required<Place>): Origin | Diagnostic {
   const slash = written.indexOf('/');
   const namespace = slash === -1 ? object.namespace : written.slice(0, slash);
   const target = { kind: 'ServiceRegistry', namespace, name: written.slice(slash + 1) };
@@ -105,7 +95,7 @@ function isTagged(instance: DiscoveredAddress, tags: readonly string[]): boolean
 /** A cell of its own, so that a change of instances does not compile the pipeline again. Key: a Lookup as JSON. */
 const lacksTagsCell: CellKind<boolean> = {
   name: 'discovery-lacks-tags',
-  level: 1,
+  level: levels.lookups,
   same: (before, after) => before === after,
   compute(key, read) {
     // discoveryOf() wrote the key.
@@ -120,7 +110,7 @@ type Address = EndpointsContent['addresses'][number];
 /** Key: Feeds as JSON. */
 const discoveryCell: CellKind<Output> = {
   name: 'discovery',
-  level: 1,
+  level: levels.lookups,
   same: sameOutput,
   compute(key, read) {
     // discoveryOf() wrote the key.

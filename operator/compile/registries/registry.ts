@@ -1,12 +1,11 @@
 // What a ServiceRegistry compiles to: findings, and what the operator needs to connect to it. Proxies get none of this.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
-import { sameValue } from '#proxy/primitives/same-value.ts';
-import { registryEndpoint } from '#operator/resources/registry/service-registry.ts';
+import { registryEndpoint, type ServiceRegistrySpec } from '#operator/resources/registry/service-registry.ts';
 import { type Output, sameOutput } from '../emit.ts';
-import type { CellKind, Reader } from '../graph.ts';
+import { type CellKind, type Reader, levels } from '../graph.ts';
 import { find } from '../inputs.ts';
-import type { RegistryAccess } from '../result.ts';
+import type { CompileDelta } from '../result.ts';
 import { shortNameWarning } from '../short-names.ts';
 import { operatorNamespace, tenancyInput } from '../tenancy/options.ts';
 import { reachOf } from '../tenancy/servers.ts';
@@ -21,8 +20,8 @@ export function isTenants(read: Reader, namespace: string): boolean {
 /** Key: that of the object. */
 export const registryCell: CellKind<Output> = {
   name: 'registry',
-  level: 2,
-  same: (before, after) => sameOutput(before, after) && sameValue(before.registry, after.registry),
+  level: levels.objects,
+  same: sameOutput,
   compute(key, read) {
     const [, namespace = '', name = ''] = key.split('/');
     const parsed = find(read, 'ServiceRegistry', namespace, name);
@@ -58,6 +57,27 @@ export const registryCell: CellKind<Output> = {
       const place = { object: origin, path: `spec.endpoints[${index}]` };
       return shortNameWarning(read, registryEndpoint(written)?.host ?? '', origin, place);
     });
-    return { units: [], diagnostics: [...parsed.diagnostics, ...faults, ...warnings], registry };
+    return {
+      units: [],
+      diagnostics: [...parsed.diagnostics, ...faults, ...warnings],
+      facts: registry satisfies RegistryAccess | undefined,
+    };
   },
 };
+
+/** What the operator needs to connect to a service registry. */
+export interface RegistryAccess {
+  readonly spec: ServiceRegistrySpec;
+  /** The values of `auth` and `tls`, with references resolved. */
+  readonly credentials: Readonly<
+    Partial<Record<'username' | 'password' | 'token' | 'ca' | 'certificate' | 'key', string>>
+  >;
+  /** A tenant says where its endpoints lead, which may not be inside the cluster. */
+  readonly outside: boolean;
+}
+
+/** The registries that a compile has changed, by object key; null = it cannot be used any more. */
+export function registriesIn({ facts }: CompileDelta): [string, RegistryAccess | null][] {
+  // Type-safe because registryCell makes the facts of this kind.
+  return [...(facts ?? [])].filter(([key]) => key.startsWith('ServiceRegistry/')) as [string, RegistryAccess | null][];
+}

@@ -10,9 +10,6 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '../graph.ts';
 import type { Group } from '../group.ts';
 import { hostsOf } from '../host-matches.ts';
-import { hostMatches, hostsOfIngress } from '../ingress/claims.ts';
-import type { RouteMember } from '../ingress/member-claims.ts';
-import { wwwCounterpart } from '../ingress/nginx-claims.ts';
 
 export const otherHosts = '*';
 
@@ -70,28 +67,11 @@ export function seniority({ kind, namespace, name }: Origin, createdAt: string):
   return `${createdAt} ${namespace}/${name} ${kind}`;
 }
 
-interface MemberClaim {
+export interface MemberClaim {
   readonly kind: AreaClaims;
   readonly key: string;
   readonly member: string;
   readonly value: AreaClaim;
-}
-
-export function areaClaimsOf(object: TypedObject<'HTTPServer'> | TypedObject<'Ingress'>): MemberClaim[] {
-  const { kind, namespace, name, createdAt } = object;
-  const origin = { kind, namespace, name };
-  if (object.kind === 'HTTPServer') return hostAreaClaims(origin, createdAt, matchesOfServer(object));
-  // An alias counts as younger than every host.
-  const aliases = hostAreaClaims(origin, `9999${createdAt}`, aliasesOfIngress(object));
-  return [...hostAreaClaims(origin, createdAt, matchesOfIngress(object)), ...aliases];
-}
-
-export function memberAreaClaims({ origin, createdAt, hosts }: RouteMember): MemberClaim[] {
-  return hostAreaClaims(
-    origin,
-    createdAt,
-    hosts.map(({ host }) => hostMatches(host)[0] ?? null),
-  );
 }
 
 export function hostAreaClaims(
@@ -114,24 +94,9 @@ export function hostAreaClaims(
   });
 }
 
-function matchesOfServer({ spec }: TypedObject<'HTTPServer'>): (HostMatch | null)[] {
+export function matchesOfServer({ spec }: TypedObject<'HTTPServer'>): (HostMatch | null)[] {
   return spec.rules.flatMap((rule) => {
     const hosts = hostsOf(rule);
     return hosts.length === 0 ? [null] : hosts.map(({ match }) => match);
   });
-}
-
-/** Declaring a host only for a certificate authority's challenges does not claim it. */
-function matchesOfIngress({ spec }: TypedObject<'Ingress'>): (HostMatch | null)[] {
-  const claimed = [...hostsOfIngress(spec)].flatMap(([host, { claimed: is }]) => (is ? [host] : []));
-  return [...claimed, ...spec.closedHosts.map(({ host }) => host)].map((host) => hostMatches(host)[0] ?? null);
-}
-
-/** The further names that annotations of ingress-nginx give to its hosts. */
-function aliasesOfIngress({ spec }: TypedObject<'Ingress'>): HostMatch[] {
-  const route = spec.nginx?.route;
-  if (route === undefined) return [];
-  const hosts = [...hostsOfIngress(spec)].filter(([host, { claimed }]) => claimed && hostMatches(host).length > 0);
-  if (hosts.length === 0) return [];
-  return [...route.aliases, ...hosts.flatMap(([host]) => wwwCounterpart(route, host) ?? [])].flatMap(hostMatches);
 }

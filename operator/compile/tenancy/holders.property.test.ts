@@ -5,7 +5,8 @@ import { expect, it } from 'vitest';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { fc } from '#test/support/property.ts';
-import { type Compiler, createCompiler } from '../compile.ts';
+import { type Compiler } from '../compile.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const hosts = ['x.a.t', 'y.a.t', 'x.b.a.t', 'b.a.t', '*.a.t', '*.b.a.t', '*.t', '', 'x.u'];
 const namespaces = ['a', 'b', 'c'];

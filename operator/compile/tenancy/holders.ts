@@ -8,10 +8,9 @@
 
 import type { Origin } from '#proxy/contract/units.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { isOnSharedPorts } from '../gateway/host-claims.ts';
 import { isGranted } from '../grants.ts';
-import type { CellChange, CellKind, Reader } from '../graph.ts';
-import { servedCell } from '../ingress/class.ts';
+import { type CellChange, type CellKind, type Reader, levels } from '../graph.ts';
+import { hostClaimFilters } from '../hooks.ts';
 import type { HostClaim } from '../result.ts';
 import {
   type AreaClaim,
@@ -71,7 +70,7 @@ function reservationOf({ holder, area }: HostEntry): Holder {
 /** By area. Key: the last label with its dot. */
 const wildcardsCell: CellKind<Readonly<Record<string, Wildcard>>> = {
   name: 'tenant-wildcards',
-  level: 3,
+  level: levels.pipelines,
   same: sameValue,
   compute(domain, read) {
     const wildcards = new Map<string, OpenWildcard>();
@@ -155,7 +154,7 @@ function firstBelow(read: Reader, object: Origin, { below }: OpenWildcard): Hold
 /** The holder of an area. It is an output while the area has claims. Key: the area. */
 export const holderCell: CellKind<Holder | null> = {
   name: 'tenant-holder',
-  level: 4,
+  level: levels.holders,
   same: sameValue,
   compute(area, read) {
     if (area.startsWith('.')) return wildcardOf(read, area)?.holder ?? null;
@@ -287,7 +286,5 @@ function mayShare(read: Reader, object: Origin, holder: Origin): boolean {
 
 /** An object of another class claims nothing here. */
 function isServed(read: Reader, object: Origin): boolean {
-  const { kind, namespace, name } = object;
-  if (['HTTPRoute', 'GRPCRoute', 'Gateway', 'ListenerSet'].includes(kind)) return isOnSharedPorts(read, object);
-  return kind !== 'Ingress' || read.get(servedCell, `Ingress/${namespace}/${name}`).served;
+  return read.provided(hostClaimFilters).every((counts) => counts(read, object));
 }

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { explain } from '#proxy/data-plane/explain.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { compile, createCompiler } from '../compile.ts';
 import { ingressOfFiles } from '../ingress/options.ts';
 import type { Tenancy } from './options.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 const group = { HTTPServer: 'easegress.megaease.com', Ingress: 'networking.k8s.io' } as const;
 type Kind = keyof typeof group;

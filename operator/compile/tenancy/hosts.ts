@@ -1,15 +1,13 @@
 // What `tenancy: strict` leaves of the hosts that an object states, and the findings about the others.
 
 import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import { hostText } from '#proxy/contract/host-text.ts';
 import type { HostMatch, Origin } from '#proxy/contract/units.ts';
-import { apiKindOf, resourceKindsByName } from '#operator/resources/index.ts';
 import type { HttpServerSpec, RuleSpec } from '#operator/resources/http-server.ts';
 import type { Reader } from '../graph.ts';
-import { hostText } from '#proxy/contract/host-text.ts';
+import { statedHosts } from '../hooks.ts';
 import { hostsOf } from '../host-matches.ts';
-import { hostMatches } from '../ingress/claims.ts';
-import type { Parsed } from '../inputs.ts';
-import { routeMemberOf } from '../route-members.ts';
+import { type Parsed, apiNamesOf } from '../inputs.ts';
 import { areaOf, areaText, otherHosts, seniority } from './areas.ts';
 import { namespaceOfName, opponentOf, pendingHolder } from './holders.ts';
 import { tenancyInput } from './options.ts';
@@ -64,11 +62,11 @@ export function hostRefusal(
     const message = `${whose}, which keeps ${areaText(holder.area)} for ${releaseMinutes} minutes after its last valid claim; wait, use another host, or ask an administrator for \`easegress hosts assign\``;
     return diagnostic('HostNotGranted', object, path, message);
   }
-  const group = resourceKindsByName.get(kind)?.group ?? '';
+  const [from, to] = [apiNamesOf(read, object.kind), apiNamesOf(read, kind)];
   const what = area === otherHosts ? 'them' : 'it, or a host that overlaps with it,';
   const why =
     holder.state === 'assigned' ? `an administrator assigned ${what} there` : `${kind} ${name} claimed ${what} first`;
-  const message = `${whose}: ${why}; create a ReferenceGrant there from ${apiKindOf(object.kind)} in ${object.namespace} to ${apiKindOf(kind)} ${name} (group ${group}), or use another host`;
+  const message = `${whose}: ${why}; create a ReferenceGrant there from ${from.kind} in ${object.namespace} to ${to.kind} ${name} (group ${to.group}), or use another host`;
   return diagnostic('HostNotGranted', object, path, message);
 }
 
@@ -133,16 +131,8 @@ export function lostHostsOf(read: Reader, { object, source }: Parsed): readonly 
   // An object that is being created has no timestamp yet and counts as the youngest.
   const claimant = { object: source.origin, createdAt: object.createdAt === '' ? '9999' : object.createdAt };
   if (object.kind === 'HTTPServer') return lostHosts(read, object.spec, claimant)?.diagnostics ?? [];
-  if (object.kind !== 'Ingress') {
-    const hosts = routeMemberOf(object)?.hosts ?? [];
-    return hosts.flatMap(({ host, field }) => hostRefusal(read, claimant, hostMatches(host)[0] ?? null, field) ?? []);
-  }
-  return object.spec.rules.flatMap(({ host, index, paths }) => {
-    // A host for challenges alone is not claimed.
-    if (paths.length > 0 && paths.every(({ challenge }) => challenge)) return [];
-    const [match = null] = host === '' ? [] : hostMatches(host);
-    return hostRefusal(read, claimant, match, `spec.rules[${index}].host`) ?? [];
-  });
+  const stated = read.provided(statedHosts).flatMap((hostsIn) => hostsIn(object));
+  return stated.flatMap(({ match, path }) => hostRefusal(read, claimant, match, path) ?? []);
 }
 
 function keyOf(match: HostMatch | null): string {

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { formatText } from '#test/support/log-lines.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { requestTo } from '#test/support/traffic.ts';
-import { createCompiler } from '../compile.ts';
 import { ingressOfFiles } from '../ingress/options.ts';
 import type { Tenancy } from './options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 /** The lines of a server, of its path and of an Ingress, which all state the format. */
 function lines(tenancy: Tenancy, format: string): string[] {

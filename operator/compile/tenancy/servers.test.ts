@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { EndpointsContent, PipelineContent, UpstreamContent } from '#proxy/contract/units.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/objects.ts';
-import { createCompiler } from '../compile.ts';
 import { ingressOfFiles } from '../ingress/options.ts';
 import type { Tenancy } from './options.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 
 const controller = { 'endpointslice.kubernetes.io/managed-by': 'endpointslice-controller.k8s.io' };
 

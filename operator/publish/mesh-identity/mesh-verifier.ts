@@ -8,6 +8,7 @@
 import { isRunner } from '#proxy/contract/function-unit.ts';
 import { gatewayId, workloadId } from '#proxy/contract/mesh-identity.ts';
 import { isSidecar, serviceOfSidecar, sidecarAudience, type MeshServiceName } from '#proxy/contract/sidecar.ts';
+import { anyService } from '#proxy/contract/sidecar.ts';
 import { claimsOf } from '../identity/token-claims.ts';
 import type { IdentityVerifier, VerifiedIdentity } from '../verifier.ts';
 
@@ -19,9 +20,6 @@ export interface MeshVerifierOptions {
   /** Empty if no ServiceMesh lists the service. */
   readonly accountsOf: (service: MeshServiceName) => readonly string[];
 }
-
-/** What a token of the token file may be if its line names no audience. */
-export const anyService = 'mesh/*';
 
 export function meshVerifier({ others, sidecars, accountsOf }: MeshVerifierOptions): IdentityVerifier {
   return {

@@ -4,12 +4,11 @@
 import { parseDuration } from '#proxy/primitives/duration.ts';
 import { scheduleFault } from './cron-schedule.ts';
 import { withCounterpart } from './easegress-function.ts';
-import { isError, type FieldPath, type Finding } from '../finding.ts';
+import { isError, type FieldPath, type Finding, type Reading } from '../finding.ts';
 import { codeFault } from './code.ts';
 import { functionSpecSchema, routeSchema, type FunctionFields, type FunctionSpec } from './spec.ts';
 import { containerFields, functionRuntimes, templateSchema, type FunctionTemplate } from './template.ts';
 import { readFields } from '../read-fields.ts';
-import type { Reading } from '../read-pipeline.ts';
 
 type Stated = Readonly<Record<string, unknown>>;
 

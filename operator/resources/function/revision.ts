@@ -28,6 +28,7 @@ export const functionRevisionKind = {
   body: 'whole',
   optional: 'functions have no revisions and do not run',
   feature: 'functions',
+  label: functionLabel,
   annotations: 'unused',
   description: 'Revisions of functions, which the operator creates. Only read in namespaces that may have functions.',
   schema: revisionSchema,

@@ -2,8 +2,8 @@
 // its Services are not reached without TLS.
 
 import { isMapping } from '#proxy/primitives/mapping.ts';
+import type { Reading } from '../finding.ts';
 import type { RawObject } from '../object.ts';
-import type { Reading } from '../read-pipeline.ts';
 import { backendTlsPolicySchema, type BackendTlsPolicySpec, policyTargetSchema } from './backend-tls-policy.ts';
 import { gatewaySchema, type GatewaySpec } from './gateway.ts';
 import { listenerSetSchema, type ListenerSetSpec, parentGatewaySchema } from './listener-set.ts';

@@ -2,10 +2,9 @@
 // fail and do not fall through to a rule with fewer checks.
 
 import type { z } from 'zod';
-import { type FieldPath, type Finding, formatPath } from '../finding.ts';
+import { type FieldPath, type Finding, formatPath, type Reading } from '../finding.ts';
 import { isUnknownField } from '../inspect.ts';
 import type { RawObject } from '../object.ts';
-import type { Reading } from '../read-pipeline.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
 import { filterFields, type RouteFilter } from './route-filters.ts';
 import {

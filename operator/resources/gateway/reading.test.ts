@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { formatPath } from '../finding.ts';
+import { formatPath, type Reading } from '../finding.ts';
 import type { RawObject } from '../object.ts';
-import type { Reading } from '../read-pipeline.ts';
 import { readBackendTlsPolicy, readGateway } from './read-gateway.ts';
 import { readGrpcRoute, readHttpRoute } from './read-route.ts';
 import { gatewayReferences } from './references.ts';

@@ -10,7 +10,7 @@ export const gatewayApi = {
   group: gatewayGroup,
   version: 'v1',
   body: 'spec',
-  status: 'gateway',
+  status: 'custom',
   feature: 'gatewayAPI',
   columns: [],
 } as const;
@@ -55,3 +55,18 @@ export interface Faulty {
   /** The first error, with its path. Null if there is none. The object has a finding for it. */
   readonly fault: string | null;
 }
+
+/** The Gateway API writes the core group as '' or as `core`. */
+export function isService({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): boolean {
+  return kind === 'Service' && (group === '' || group === 'core');
+}
+
+/** The kinds of the Gateway API whose status we write. */
+export const gatewayApiKinds: ReadonlySet<string> = new Set([
+  'GatewayClass',
+  'Gateway',
+  'ListenerSet',
+  'HTTPRoute',
+  'GRPCRoute',
+  'BackendTLSPolicy',
+]);

@@ -122,7 +122,7 @@ export const ingressKind = {
   singular: 'ingress',
   shortNames: ['ing'],
   body: 'spec',
-  status: 'addresses',
+  status: 'custom',
   description: 'Routes hosts and paths to Services, as the Kubernetes API defines it.',
   schema: ingressSchema,
   columns: [],

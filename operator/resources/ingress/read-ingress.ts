@@ -8,7 +8,7 @@ import { mappingOf as mapping } from '#proxy/primitives/mapping.ts';
 import { type NginxOptions, noNginxClass } from '#operator/nginx/options.ts';
 import type { Translation } from '#operator/nginx/translate.ts';
 import { toIngressBackend } from './backend.ts';
-import { isError, type FieldPath, type Finding } from '../finding.ts';
+import { isError, type FieldPath, type Finding, type Reading } from '../finding.ts';
 import { isIssued, legacyClassAnnotation, readIngressAnnotations, type AnnotationReading } from './annotations.ts';
 import { ingressFaults, listOf as list, pathsOfRule } from './bounds.ts';
 import {
@@ -23,7 +23,6 @@ import {
 import { patternInIngress } from '../literal-pattern.ts';
 import { nginxFindings, readNginx, replacedFindings } from './nginx-annotations.ts';
 import { readFields } from '../read-fields.ts';
-import type { Reading } from '../read-pipeline.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,8 +1,7 @@
 // Reads a ServiceRegistry, and checks that its fields fit its type.
 
-import { type Finding, isError } from '#operator/resources/finding.ts';
+import { type Finding, isError, type Reading } from '#operator/resources/finding.ts';
 import { readFields } from '#operator/resources/read-fields.ts';
-import type { Reading } from '#operator/resources/read-pipeline.ts';
 import { registryTypes, serviceRegistrySchema, type ServiceRegistrySpec } from './service-registry.ts';
 
 export function readRegistry(stated: Readonly<Record<string, unknown>>): Reading<ServiceRegistrySpec> {

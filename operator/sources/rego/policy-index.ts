@@ -1,10 +1,10 @@
 // Tracks the Rego source that filters use, whether it is in the filter itself or in a ConfigMap, Secret or file.
 
+import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import { fileKind, namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { regoFields } from '#operator/resources/references.ts';
 import { compiledRegoKey, isCompiledPolicy } from '#operator/resources/rego.ts';
-import { regoFields } from '#operator/resources/secret-references.ts';
-import type { SourcedText } from '#proxy/primitives/sourced-text.ts';
 import type { ObjectEvent } from '../object-event.ts';
 
 export interface PolicyUse {

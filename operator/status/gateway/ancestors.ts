@@ -3,8 +3,9 @@
 
 import { type Mapping, mappingOf } from '#proxy/primitives/mapping.ts';
 import type { RouteFacts } from '#operator/compile/gateway-facts.ts';
+import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { gatewayGroup, listOf } from './values.ts';
+import { listOf } from './values.ts';
 
 export interface Ancestor {
   readonly ref: Mapping;

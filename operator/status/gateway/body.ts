@@ -11,9 +11,10 @@
 
 import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
+import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
 import type { EntryStatus, GatewayDetails, ListenerStatus } from './describe.ts';
-import { gatewayGroup, listOf } from './values.ts';
+import { listOf } from './values.ts';
 
 export interface Stored {
   readonly present: Mapping;

@@ -3,11 +3,12 @@
 import { describe, expect, it } from 'vitest';
 import type { GatewayFacts, ListenerFacts } from '#operator/compile/gateway-facts.ts';
 import type { SessionAcks } from '#operator/status/acks.ts';
-import { createStatusTable, type StatusTable } from '#operator/status/status.ts';
+import { type StatusTable } from '#operator/status/status.ts';
 import { type GatewayAddresses, gatewayApiWrite } from '#operator/status/writing/gateway-status.ts';
 import { diagnostic } from '#proxy/contract/diagnostics.ts';
 import { rawObject } from '#test/support/objects.ts';
 import { listOf } from './values.ts';
+import { createStatusTable } from '#test/support/extensions.ts';
 
 const object = rawObject('Gateway', 'edge', {});
 const key = 'Gateway/default/edge';

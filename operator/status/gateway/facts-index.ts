@@ -1,10 +1,10 @@
 // Keeps the facts about the objects of the Gateway API for the status table, and knows whose status a change affects.
 
-import type { GatewayApiFacts } from '#operator/compile/gateway-facts.ts';
-import type { CompileDelta } from '#operator/compile/result.ts';
+import { type GatewayApiFacts, gatewayFactsIn } from '#operator/compile/gateway-facts.ts';
+import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ConditionInput } from '#operator/status/conditions.ts';
-import type { ObjectChange } from '#operator/store/store.ts';
+import type { KindStatus, StatusChange } from '../status.ts';
 import { Ancestors } from './ancestors.ts';
 import {
   describeClass,
@@ -14,18 +14,27 @@ import {
   describePolicy,
   describeRoute,
   type Description,
+  type GatewayApiStatus,
 } from './describe.ts';
-import { gatewayApiKinds, listOf } from './values.ts';
+import { listOf } from './values.ts';
 
-export class FactsIndex {
+declare module '#operator/status/status.ts' {
+  interface Described {
+    /** For objects of the Gateway API that are ours. `conditions` is then a summary. */
+    readonly gatewayApi?: GatewayApiStatus;
+  }
+}
+
+export class FactsIndex implements KindStatus {
+  readonly kinds = [...gatewayApiKinds];
   private readonly objects = new Map<string, RawObject>();
   private readonly facts = new Map<string, GatewayApiFacts>();
   /** Listener unit → keys of Gateways and ListenerSets. A port that several objects share does not name them as origins. */
   private readonly gateways = new Map<string, Set<string>>();
   private readonly ancestors = new Ancestors();
 
-  /** Adds to `dirty` the objects whose status may have changed. */
-  take(objects: readonly ObjectChange[], delta: CompileDelta | undefined, dirty: Set<string>): void {
+  take({ objects = [], delta, acked = [] }: StatusChange): Iterable<string> {
+    const dirty = new Set<string>();
     const changed = new Set<string>();
     for (const change of objects) {
       if (change.type === 'delete') {
@@ -35,7 +44,7 @@ export class FactsIndex {
         changed.add(keyOf(change.object));
       }
     }
-    for (const [key, facts] of delta?.facts ?? []) {
+    for (const [key, facts] of gatewayFactsIn(delta)) {
       this.setFacts(key, facts);
       changed.add(key);
     }
@@ -47,14 +56,11 @@ export class FactsIndex {
       this.ancestors.setRoute(key, route, dirty);
       dirty.add(key);
     }
+    for (const unit of acked === 'all' ? [] : acked) for (const key of this.gateways.get(unit) ?? []) dirty.add(key);
+    return dirty;
   }
 
-  /** The Gateways with a listener that the unit serves. */
-  gatewaysOn(unit: string): Iterable<string> {
-    return this.gateways.get(unit) ?? [];
-  }
-
-  /** Null if the usual conditions apply: the object is of another kind, or too broken to tell whose it is. */
+  /** Null if the usual conditions apply: the object is too broken to tell whose it is. */
   describe(key: string, input: ConditionInput): Description | Pick<Description, 'conditions'> | null {
     const facts = this.facts.get(key);
     if (facts === undefined) {

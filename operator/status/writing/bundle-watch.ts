@@ -2,12 +2,12 @@
 // Only the leader reads, and only their metadata. CRDs of any release are served as far as their fields are known.
 
 import { mappingOf } from '#proxy/primitives/mapping.ts';
-import type { Fault } from '#operator/compile/gateway-facts.ts';
-import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
-import { gatewayApiKinds, gatewayGroup } from '#operator/status/gateway/values.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
 import type { Clock } from '#proxy/process/clock.ts';
+import type { Fault } from '#operator/compile/gateway-facts.ts';
+import { gatewayKinds } from '#operator/dialects/gateway-api/kinds.ts';
+import { ApiError, type ApiClient } from '#operator/kubernetes/client.ts';
+import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
 
 /** `unknown`: the CRDs could not be read, for example without the permission. */
 export type BundleVerdict = 'reading' | 'unknown' | { readonly fault: Fault<'UnsupportedVersion'> | undefined };
@@ -46,7 +46,7 @@ export class BundleWatch {
   }
 
   private async read(signal: AbortSignal): Promise<void> {
-    const plurals = [...gatewayApiKinds].flatMap((kind) => resourceKindsByName.get(kind)?.plural ?? []);
+    const plurals = gatewayKinds.map(({ plural }) => plural);
     const faults = Promise.all(plurals.map((plural) => this.faultOf(`${plural}.${gatewayGroup}`, signal)));
     const verdict = await faults.then(
       (all): BundleVerdict => ({ fault: all.find((fault) => fault !== undefined) }),

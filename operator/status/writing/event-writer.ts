@@ -2,12 +2,11 @@
 // (proxy-events.ts). Each is created once. Events are best-effort: dropping one loses only a line of `kubectl
 // describe`, so their number is bounded (event-shares.ts).
 
+import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import type { AckState } from '#operator/status/acks.ts';
 import { type Condition, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
-import { concerns } from '#operator/status/gateway/findings.ts';
-import { gatewayApiKinds, listOf } from '#operator/status/gateway/values.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
 import {
   eventBody,
@@ -21,12 +20,15 @@ import {
   type Told,
 } from './event-body.ts';
 import { EventShares } from './event-shares.ts';
-import { ingressEvents, VerdictRation } from './ingress-events.ts';
+import { findingEvents, VerdictRation } from './ingress-events.ts';
 import { ProxyEvents, type ProxyEventOptions } from './proxy-events.ts';
 import { hasAddresses } from './status-body.ts';
 import { type Attempt, nothing } from './write-queue.ts';
 
 export interface EventOptions extends ProxyEventOptions {
+  readonly kinds: Kinds;
+  /** Findings that no condition shows. */
+  readonly unreported: (status: ObjectStatus) => readonly Diagnostic[];
   readonly source: { observed(key: string): Observed | undefined };
   /** Called when an Event of that namespace is dropped. */
   readonly lost: (namespace: string) => void;
@@ -91,7 +93,7 @@ export class EventWriter implements Disposable {
 
   look(key: string, status: ObjectStatus): void {
     const observed = this.options.source.observed(key);
-    const kind = resourceKindsByName.get(status.object.kind);
+    const kind = this.options.kinds.get(status.object.kind);
     if (observed === undefined || kind === undefined) return;
     const about = {
       apiVersion: `${kind.group}/${kind.version}`,
@@ -99,7 +101,9 @@ export class EventWriter implements Disposable {
       ...status.object,
       kind: kind.apiKind ?? kind.kind,
     };
-    const events = new Map(eventsOf(status, about).map((told) => [eventKey(told), told]));
+    const events = new Map(
+      eventsOf(status, this.options.unreported(status), about).map((told) => [eventKey(told), told]),
+    );
     const before = this.byObject.get(key);
     if (events.size === 0 && before === undefined) return;
     for (const gone of before ?? []) if (!events.has(gone)) this.forget(gone);
@@ -118,7 +122,7 @@ export class EventWriter implements Disposable {
     const cancel = this.options.clock.timer(elsewhereMs, () => {
       this.doubted.delete(name);
       const status = this.options.source.observed(key)?.status ?? {};
-      if (!hasAddresses(status) && listOf(status['addresses']).length === 0) this.pending.add(name, told);
+      if (!hasAddresses(status)) this.pending.add(name, told);
     });
     this.doubted.set(name, cancel);
   }
@@ -171,9 +175,8 @@ export class EventWriter implements Disposable {
 }
 
 /** Findings that no condition shows, and rejections by proxies. */
-function eventsOf(status: ObjectStatus, about: Told['about']): Told[] {
-  const { conditions } = status;
-  const events = ingressEvents(withoutCondition(status, about.kind), about);
+function eventsOf({ conditions }: ObjectStatus, findings: readonly Diagnostic[], about: Told['about']): Told[] {
+  const events = findingEvents(findings, about);
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {
     // The count of rejecting proxies changes as acks arrive, and must not create another Event.
@@ -181,16 +184,6 @@ function eventsOf(status: ObjectStatus, about: Told['about']): Told[] {
     events.push({ about, reason: programmed.reason, action: 'Program', note });
   }
   return events.slice(0, mostOfObject);
-}
-
-/** An Ingress has no conditions. Neither has a Gateway without a class, or a route for a parent that does not exist. */
-function withoutCondition({ diagnostics, gatewayApi }: ObjectStatus, kind: string): ObjectStatus['diagnostics'] {
-  if (kind === 'Ingress') return diagnostics;
-  // An Event needs a namespace.
-  if (!gatewayApiKinds.has(kind) || kind === 'GatewayClass') return [];
-  if (gatewayApi === undefined) return diagnostics;
-  if (gatewayApi.kind !== 'parents') return [];
-  return diagnostics.filter(({ path }) => !gatewayApi.entries.some(({ parent }) => concerns(path, parent)));
 }
 
 const noRejection: ReadonlySet<Condition['reason']> = new Set([

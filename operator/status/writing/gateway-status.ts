@@ -1,5 +1,5 @@
 // Decides what the status of an object of the Gateway API should be, and how long that may be transient.
-// status-attempts.ts does the waiting and the writing.
+// writer.ts does the waiting and the writing.
 
 import { shortDigest } from '#proxy/primitives/crypto/digest.ts';
 import type { Mapping } from '#proxy/primitives/mapping.ts';

@@ -8,7 +8,7 @@ const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWitho
 const rationed: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers']);
 
 /** Faults come first. Annotations without a meaning share one Event. */
-export function ingressEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
+export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
   const event = (reason: string, text: string): Told => ({
     about,
     reason,

@@ -10,9 +10,11 @@
 import { z } from 'zod';
 import type { Diagnostic } from '#proxy/contract/diagnostics.ts';
 import type { Mapping } from '#proxy/primitives/mapping.ts';
-import type { KnativeGateway } from '#operator/knative/options.ts';
+import { type KnativeGateway, gatewayEndpoints } from '#operator/knative/options.ts';
+import { knativeClassOf } from '#operator/resources/knative-ingress.ts';
 import { aboutReferences, conditionReasons, conditionTypes } from '#operator/status/conditions.ts';
 import type { ObjectStatus } from '#operator/status/status.ts';
+import { type WriterDeps, later, type KindWriter, pendingMs } from './kind-writer.ts';
 import { aboutProxies } from './status-body.ts';
 
 interface Verdict {
@@ -121,4 +123,23 @@ function rejectionOf({ conditions }: ObjectStatus): Verdict | null {
     message = '',
   } = conditions.find(({ type }) => type === conditionTypes.programmed) ?? {};
   return status === 'False' && !aboutProxies.has(reason) ? { status, reason, message } : null;
+}
+
+export function knativeWriter({ statuses, wallClock }: WriterDeps, gateway: KnativeGateway): KindWriter {
+  return {
+    kinds: ['KnativeIngress'],
+    attempt(write) {
+      const { key, object, status, present } = write;
+      if (knativeClassOf(object.annotations) !== gateway.className) return write.withdraw();
+      const everywhere = statuses.everywhere(key, `endpoints/${gatewayEndpoints(gateway.privateHost)}`);
+      const { ready, body, id } = knativeStatus(status, { gateway, everywhere, present, now: wallClock() });
+      write.awaitProxies(ready === 'Unknown');
+      if (body === null) return write.settled();
+      const left = ready === 'False' ? 0 : write.termWait();
+      if (left > 0) return later(left);
+      // Until then, the previous observedGeneration tells Knative to wait.
+      const wait = ready === 'Unknown' ? write.wait(pendingMs) : 0;
+      return wait > 0 ? later(wait) : write.apply(body, id);
+    },
+  };
 }

@@ -4,7 +4,6 @@
 //   HTTPServer                        status: {conditions: […]}
 //   FunctionSpec                      status: {conditions: […], url, …}
 //   Pipeline, Filter, GlobalFilter    status: {classes: [{className, conditions: […]}], conditions: […]}
-//   Ingress                           status: {loadBalancer: {ingress: [{ip} | {hostname}]}}
 //
 // `conditions` beside `classes` are for `kubectl wait` and the like. Whose they are is decided without knowing which other
 // releases still exist: every operator whose proxies have judged the object corrects them until they agree with its own.
@@ -12,11 +11,8 @@
 
 import type { Mapping } from '#proxy/primitives/mapping.ts';
 import { sameValue } from '#proxy/primitives/same-value.ts';
-import { resourceKindsByName } from '#operator/resources/index.ts';
+import type { ResourceKind } from '#operator/resources/kind.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/status/conditions.ts';
-import { type Controllers, programmedHolder } from '#operator/status/gateway/body.ts';
-import { gatewayApiKinds } from '#operator/status/gateway/values.ts';
-import type { PublishedAddress } from './addresses.ts';
 
 /** A condition as sent to the API server. */
 interface WrittenCondition extends Condition {
@@ -28,7 +24,7 @@ const typeNames: ReadonlySet<string> = new Set(Object.values(conditionTypes));
 const statuses: ReadonlySet<unknown> = new Set(['True', 'False', 'Unknown']);
 
 interface About {
-  readonly kind: string;
+  readonly kind: ResourceKind | undefined;
   readonly className: string;
   readonly present: Mapping;
   /** Milliseconds since 1970. */
@@ -66,8 +62,8 @@ export function conditionsBody(
 }
 
 /** Whether objects of the kind name the class that serves them. */
-export function hasOneClass(kind: string): boolean {
-  return resourceKindsByName.get(kind)?.status === 'conditions';
+export function hasOneClass(kind: ResourceKind | undefined): boolean {
+  return kind?.status === 'conditions';
 }
 
 /** Reasons that say nothing of the object itself, only that no proxy runs it (yet). */
@@ -99,24 +95,16 @@ function sameConditions(before: readonly Condition[], wanted: readonly Condition
 }
 
 /** Our conditions as stored in the object. Foreign and unreadable conditions are left out. */
-export function presentConditions(kind: string, className: string, status: Mapping): readonly WrittenCondition[] {
+export function presentConditions(
+  kind: ResourceKind | undefined,
+  className: string,
+  status: Mapping,
+): readonly WrittenCondition[] {
   const entry = hasOneClass(kind) ? status : listOf(status['classes']).find((each) => each['className'] === className);
   return readConditions(entry);
 }
 
-/** Like presentConditions(), for an object of any kind. */
-export function storedConditions(
-  key: string,
-  status: Mapping,
-  { className, ...controllers }: { readonly className: string } & Controllers,
-): readonly Condition[] {
-  const kind = key.slice(0, key.indexOf('/'));
-  return gatewayApiKinds.has(kind)
-    ? readConditions(programmedHolder(status, controllers))
-    : presentConditions(kind, className, status);
-}
-
-function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
+export function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {
   return listOf(entry?.['conditions']).flatMap((each) => {
     const { type, status: value, observedGeneration } = each;
     if (typeof type !== 'string' || !typeNames.has(type) || !statuses.has(value)) return [];
@@ -136,17 +124,12 @@ function readConditions(entry: Mapping | undefined): readonly WrittenCondition[]
   });
 }
 
-export function addressesBody(addresses: readonly PublishedAddress[], present: Mapping): Mapping | null {
-  const there = JSON.stringify(presentAddresses(present));
-  return there === JSON.stringify(addresses) ? null : { loadBalancer: { ingress: addresses } };
-}
-
 export function hasAddresses(status: Mapping): boolean {
-  return presentAddresses(status).length > 0;
+  return presentAddresses(status).length > 0 || listOf(status['addresses']).length > 0;
 }
 
 /** The stored addresses, with their fields in our order. */
-function presentAddresses(status: Mapping): readonly Mapping[] {
+export function presentAddresses(status: Mapping): readonly Mapping[] {
   const { loadBalancer } = status;
   const balancer = typeof loadBalancer === 'object' && loadBalancer !== null ? (loadBalancer as Mapping) : {};
   return listOf(balancer['ingress']);

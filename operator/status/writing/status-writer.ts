@@ -6,20 +6,21 @@
 //
 // Other replicas keep no queue. A new leader checks every object once.
 
+import type { Clock } from '#proxy/process/clock.ts';
+import type { Log } from '#proxy/process/log.ts';
 import { ApiError, SilentError, type ApiClient } from '#operator/kubernetes/client.ts';
-import type { KnativeGateway } from '#operator/knative/options.ts';
 import type { Leadership } from '#operator/kubernetes/leadership.ts';
 import type { Observed } from '#operator/kubernetes/read-object.ts';
-import type { Clock } from '#proxy/process/clock.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus, StatusChange, StatusTable } from '#operator/status/status.ts';
-import type { Log } from '#proxy/process/log.ts';
+import type { Condition } from '../conditions.ts';
 import type { AddressSource } from './address-source.ts';
-import { BundleWatch } from './bundle-watch.ts';
 import { EventWriter } from './event-writer.ts';
-import type { GatewayApiOptions } from './gateway-status.ts';
+import type { CreateWriter, KindWriter } from './kind-writer.ts';
 import { Refusals } from './refusals.ts';
 import { StatusAttempts } from './status-attempts.ts';
+import { readConditions, presentConditions } from './status-body.ts';
 import { WriteQueue, type WriteCounts } from './write-queue.ts';
 
 export interface StatusWriterOptions {
@@ -30,13 +31,9 @@ export interface StatusWriterOptions {
   readonly objectOf: (key: string) => RawObject | undefined;
   readonly source: ObservedObjects;
   readonly addresses: AddressSource;
-  /** Whether another controller writes the object's status, although we serve it. */
-  readonly leavesStatus?: (object: RawObject) => boolean;
+  readonly kinds: Kinds;
+  readonly writers: readonly CreateWriter[];
   readonly className: string;
-  /** Absent or null if no Knative Ingress is served. */
-  readonly knative?: KnativeGateway | null;
-  /** Absent if the Gateway API is not served. */
-  readonly gatewayApi?: Omit<GatewayApiOptions, 'bundle'> | undefined;
   /** The reporting instance named in Events. */
   readonly instance: string;
   /** Whether every replica has reported what its proxies run; refresh() is called then. Default: true. */
@@ -62,7 +59,8 @@ export class StatusWriter implements Disposable {
   readonly events: EventWriter;
   private readonly options: StatusWriterOptions;
   private readonly attempts: StatusAttempts;
-  private readonly bundle: BundleWatch;
+  /** By kind. */
+  private readonly writers: ReadonlyMap<string, KindWriter>;
   private readonly queue: WriteQueue;
   private readonly stops: readonly (() => void)[];
 
@@ -78,13 +76,13 @@ export class StatusWriter implements Disposable {
       onBack = () => () => undefined,
       away = () => false,
     } = options;
-    const { gatewayApi } = options;
-    this.bundle = new BundleWatch({ client: options.client, clock, changed: () => this.refreshClasses() });
+    const deps = { ...options, addresses: () => addresses.addresses, recheck: (key: string) => this.recheck(key) };
+    const writers = options.writers.map((create) => create(deps));
+    this.writers = new Map(writers.flatMap((writer) => writer.kinds.map((kind) => [kind, writer] as const)));
     this.attempts = new StatusAttempts({
       ...options,
-      gatewayApi: gatewayApi && { ...gatewayApi, bundle: this.bundle },
+      writers: this.writers,
       observed: (key) => source.observed(key),
-      addresses: () => addresses.addresses,
       fleetKnown: options.fleetKnown ?? (() => true),
     });
     const refusals = new Refusals(log, () => clock.now());
@@ -101,6 +99,7 @@ export class StatusWriter implements Disposable {
     });
     this.events = new EventWriter({
       ...options,
+      unreported: (status) => this.writers.get(status.object.kind)?.unreported?.(status) ?? [],
       mark: (key) => this.queue.mark(key),
       lost: (namespace) => refusals.lost(namespace),
     });
@@ -109,8 +108,7 @@ export class StatusWriter implements Disposable {
       source.onObserved((key) => this.seen(key)),
       addresses.onChange(() => this.refresh()),
       onBack(() => this.queue.resume()),
-      gatewayApi?.ownAddresses?.onChange((key) => this.recheck(key)) ?? (() => undefined),
-      () => this.bundle.stop(),
+      () => this.resetWriters(),
     ];
   }
 
@@ -124,6 +122,16 @@ export class StatusWriter implements Disposable {
 
   get inFlight(): number {
     return this.queue.inFlight;
+  }
+
+  /** Our conditions in the API server, whichever replica wrote them. */
+  stored(key: string): readonly Condition[] {
+    const { source, kinds, className } = this.options;
+    const kind = key.slice(0, key.indexOf('/'));
+    const status = source.observed(key)?.status ?? {};
+    const writer = this.writers.get(kind);
+    if (writer === undefined) return presentConditions(kinds.get(kind), className, status);
+    return readConditions(writer.storedConditions?.(status));
   }
 
   /** Takes the statuses that the table computed from `change`. */
@@ -151,13 +159,12 @@ export class StatusWriter implements Disposable {
   }
 
   private look(key: string, status: ObjectStatus): void {
-    if (status.gatewayApi?.kind === 'class') this.bundle.start();
     this.events.look(key, status);
     this.queue.mark(key);
   }
 
-  private refreshClasses(): void {
-    for (const [key, { gatewayApi }] of this.options.statuses.all) if (gatewayApi?.kind === 'class') this.recheck(key);
+  private resetWriters(): void {
+    for (const writer of new Set(this.writers.values())) writer.reset?.();
   }
 
   private recheck(key: string): void {
@@ -168,7 +175,7 @@ export class StatusWriter implements Disposable {
     this.queue.clear();
     this.events.begin();
     this.attempts.begin();
-    this.bundle.stop();
+    this.resetWriters();
     if (leading) this.refresh();
     this.queue.pump();
   }

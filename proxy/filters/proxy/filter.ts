@@ -2,6 +2,7 @@
 
 import { CacheOffer } from '#proxy/cache/offer.ts';
 import { PoolCache } from '#proxy/cache/pool-cache.ts';
+import { cacheStoreOf } from '#proxy/cache/store.ts';
 import { ProxyError } from '#proxy/exchange/error.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import {
@@ -12,9 +13,9 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { Compression } from '../compression.ts';
+import { createMirror, type Mirror } from '../mirror-call.ts';
 import { type CompiledPool, failCall, failuresOf, PoolCall, Pools } from '../pool-call.ts';
 import { compileRequestMatcher } from '../request-matcher.ts';
-import { createMirror, type Mirror } from '../mirror-call.ts';
 import { proxySchema } from './schema.ts';
 
 interface ProxyPool extends CompiledPool {
@@ -35,7 +36,7 @@ export const proxy = defineFilter({
           new PoolCache(memoryCache, scope, {
             upstream: scope.upstream(`pools[${index}]`),
             compresses: compression !== undefined,
-            store: scope.cacheStore(),
+            store: cacheStoreOf(scope),
           }),
         compression: compression && new Compression(compression, scope),
       }),

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { sidecarListener } from '#proxy/contract/sidecar.ts';
-import type { Proxy } from '#proxy/main.ts';
+import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import type { SidecarSettings } from '../settings.ts';
 import type { CatalogKit } from './catalog.ts';
 import { RegistryPorts } from './ports.ts';

@@ -4,12 +4,13 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { accessRules, gatewayApiRules } from '#operator/kubernetes/access.ts';
+import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
 import { ingressController } from '#operator/resources/ingress/class.ts';
+import { accepts } from '#test/bench/processes.ts';
 import { KeptConnection } from '#test/support/answers.ts';
 import { clusterPrograms } from '#test/support/api-server.ts';
-import { accepts } from '#test/bench/processes.ts';
 import { release } from '#test/support/cluster-fleet.ts';
+import { accessRules } from '#test/support/extensions.ts';
 import { until } from '#test/support/fleet.ts';
 import { grantRoles } from '#test/support/granted-roles.ts';
 import { queueOf } from '#test/support/written-status.ts';

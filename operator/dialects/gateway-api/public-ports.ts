@@ -1,14 +1,14 @@
 // A Gateway with an address of its own listens on ports that the leader allocates. Users know the ports of its Service.
 
-import type { CompilerOptions } from '#operator/compile/compile.ts';
 import { isGatewayService } from '#operator/resources/gateway/placement.ts';
+import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { serviceSchema } from '#operator/resources/service.ts';
 
 /** The port that clients use, by the port on the proxies. */
-export function publicPortsOf(
+export function gatewayPublicPorts(
   objects: readonly RawObject[],
-  { gateways }: CompilerOptions,
+  { gateways }: ReadOptions,
 ): ReadonlyMap<number, number> {
   const ports = objects
     .filter((one) => one.kind === 'Service' && one.namespace === gateways?.servicesIn && isGatewayService(one))

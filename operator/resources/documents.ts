@@ -1,93 +1,56 @@
-// A document of a file to an object. Two forms mean the same:
-//
-//   custom resource               Easegress's own
-//   apiVersion, kind              kind
-//   metadata: {name, …}           name
-//   spec: {fields}                fields at top level
-//
-// Only what is needed to name the object is judged here; fields are judged when it is parsed.
+// Turns a document of a file into objects. The core reads Kubernetes manifests and lists of them; extensions read other
+// forms. Only the fields that name an object are validated here. parse-object.ts validates the rest.
 
 import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
 import { isMapping, type Mapping } from '#proxy/primitives/mapping.ts';
 import { isObjectName } from '#proxy/primitives/names.ts';
 import { nearest } from '#proxy/primitives/nearest.ts';
 import { metaOf } from '#proxy/primitives/shape.ts';
-import { gatewayGroup } from '#operator/resources/gateway/shared.ts';
-import { kindStated, ownGroup, resourceKinds, resourceKindsByName } from '#operator/resources/index.ts';
-import { easegressKind, isServerConfiguration } from '#operator/resources/easegress-documents.ts';
-import { translatedFields } from '#operator/resources/easegress-fields.ts';
 import type { FieldPath } from '#operator/resources/finding.ts';
-import { easegressFunctionHint } from '#operator/resources/function/easegress-function.ts';
-import { functionLabel } from '#operator/resources/function/revision.ts';
-import { httpServerOf } from '#operator/resources/grpc-server.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
+import { kindStated, ownGroup } from '#operator/resources/index.ts';
+import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { isEasegressRegistry, serviceRegistryOf } from '#operator/resources/registry/easegress-registries.ts';
-import { withoutZeroValues } from '#operator/resources/zero-values.ts';
+import type { DocumentFinding, DocumentReading } from './document-reading.ts';
 
-export interface DocumentFinding {
-  readonly code: DiagnosticCode;
-  readonly message: string;
-  /** What the document calls itself, as far as it can be read. */
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
-  /** The field, from the top of the document. */
-  readonly path: FieldPath;
-}
-
-export interface DocumentReading {
-  readonly objects: readonly RawObject[];
-  /** For a list: where each of `objects` is in the document. */
-  readonly items?: readonly FieldPath[];
-  readonly findings: readonly DocumentFinding[];
-}
-
-const statedKinds = [
-  ...new Set(resourceKinds.flatMap(({ kind, apiKind, label }) => (label === undefined ? [apiKind ?? kind] : []))),
-];
 const customResourceFields = new Set(['apiVersion', 'kind', 'metadata', 'spec', 'status']);
-const easegressFields = new Set(['kind', 'name', 'namespace', 'version', 'labels', 'createdAt']);
 
-export function readDocument(value: unknown, location: string): DocumentReading {
+export function readDocument(value: unknown, location: string, kinds: Kinds): DocumentReading {
   // As `egctl get all -o yaml` prints the objects of Easegress.
-  if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location, []);
+  if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location, [], kinds);
   if (!isMapping(value))
     return refuse('NotAnObject', `the document is ${nameOfType(value)}; expected a mapping with \`kind\` and a name`);
-  const { kind } = value;
-  if (typeof kind !== 'string' || kind === '') {
-    if (isServerConfiguration(value)) {
-      const message =
-        'the document configures an Easegress server; it is ignored, and `easegress help run` lists the settings here';
-      return refuse('ForeignKind', message);
-    }
-    const hint = easegressFunctionHint(value);
-    return refuse('NotAnObject', hint ?? 'the document has no `kind`; add one, such as `kind: HTTPServer`');
-  }
+  const kind = typeof value['kind'] === 'string' ? value['kind'] : '';
   const items = itemsOf(kind, value);
-  if (items !== null) {
-    return readAll(items, location, ['items']);
+  if (items !== null) return readAll(items, location, ['items'], kinds);
+  for (const reader of kinds.documentReaders) {
+    const reading = reader(value, location, kinds);
+    if (reading !== null) return reading;
   }
-  if (kind === 'GRPCServer' && value['apiVersion'] === undefined) return readGrpcServer(value, location);
-  if (isEasegressRegistry(kind)) return readDocument(serviceRegistryOf(kind, value), location);
-  if (isOthersKind(kind, value['apiVersion'])) return foreignKind(kind, String(value['apiVersion']));
-  const known = kindStated(kind, value['apiVersion']);
-  if (known === undefined || !isSelected(known, value)) {
-    const listed = kind.endsWith('List') && (kind === 'List' || resourceKindsByName.has(kind.slice(0, -'List'.length)));
-    if (listed) return refuse('NotAnObject', `the ${kind} has no \`items\`; add its objects there, as a list`, kind);
-    return about('kind', unknownKind(kind, value['apiVersion']));
-  }
-  return isMapping(value['metadata']) || value['apiVersion'] !== undefined
-    ? readCustomResource(known, value, value['metadata'], location)
-    : readEasegress(known, value, location);
+  if (kind === '') return refuse('NotAnObject', 'the document has no `kind`; add one, such as `kind: HTTPServer`');
+  const known = kindOfDocument(value, kinds);
+  if (known !== undefined) return readCustomResource(known, value, value['metadata'], location);
+  const listed = kind.endsWith('List') && (kind === 'List' || kinds.get(kind.slice(0, -'List'.length)) !== undefined);
+  if (listed) return refuse('NotAnObject', `the ${kind} has no \`items\`; add its objects there, as a list`, kind);
+  return about('kind', unknownKind(kind, value['apiVersion'], kinds));
+}
+
+/** Undefined if the kind is unknown, or if the document lacks the label that the kind requires. */
+export function kindOfDocument(document: Mapping, kinds: Kinds): ResourceKind | undefined {
+  const known = kindStated(kinds, String(document['kind']), document['apiVersion']);
+  return known !== undefined && isSelected(known, document) ? known : undefined;
+}
+
+/** The kinds that users write. */
+export function statedKinds(kinds: Kinds): string[] {
+  return [...new Set(kinds.all.flatMap(({ kind, apiKind, label }) => (label === undefined ? [apiKind ?? kind] : [])))];
 }
 
 function isSelected({ label }: ResourceKind, { metadata }: Mapping): boolean {
   return label === undefined || (isMapping(metadata) && texts(metadata['labels'])[label] !== undefined);
 }
 
-function readAll(items: readonly unknown[], location: string, at: FieldPath): DocumentReading {
-  const read = items.map((item) => readDocument(item, location));
+function readAll(items: readonly unknown[], location: string, at: FieldPath, kinds: Kinds): DocumentReading {
+  const read = items.map((item) => readDocument(item, location, kinds));
   return {
     objects: read.flatMap((one) => one.objects),
     items: read.flatMap((one, index) => one.objects.map((_, inner) => [...at, index, ...(one.items?.[inner] ?? [])])),
@@ -111,47 +74,20 @@ function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly unknown
   return items.map((item: unknown) => (isMapping(item) ? { ...shared, ...item } : item));
 }
 
-/** Istio and Linkerd use names of the Gateway API in their own groups, and its TCPRoute resembles HTTPRoute. */
-function isOthersKind(kind: string, apiVersion: unknown): boolean {
-  if (typeof apiVersion !== 'string' || !apiVersion.includes('/') || apiVersion.startsWith(`${ownGroup}/`))
-    return false;
-  if (apiVersion.startsWith(`${gatewayGroup}/`)) return /^(?:TCP|UDP|TLS)Route$/.test(kind);
-  const similar = resourceKindsByName.has(kind) ? kind : nearest(kind, statedKinds);
-  return resourceKindsByName.get(similar ?? '')?.feature === 'gatewayAPI';
-}
-
-function foreignKind(kind: string, apiVersion: string): DocumentReading {
+export function foreignKind(kind: string, apiVersion: string): DocumentReading {
   const message = `${kind.slice(0, 80)} of ${apiVersion.slice(0, 80)} is not a kind that this gateway reads; it is ignored`;
   return refuse('ForeignKind', message, kind);
 }
 
 /** Kinds of other programs, such as Deployment, are ignored. A misspelt kind of ours is an error. */
-function unknownKind(kind: string, apiVersion: unknown): DocumentReading {
+function unknownKind(kind: string, apiVersion: unknown, kinds: Kinds): DocumentReading {
   const called = kind.slice(0, 80);
-  if (apiVersion === undefined || (typeof apiVersion === 'string' && apiVersion.startsWith(`${ownGroup}/`))) {
-    const counterpart = easegressKind(kind);
-    if (counterpart !== null) return refuse(counterpart.code, counterpart.message, kind);
-  }
-  const near = nearest(kind, statedKinds);
+  const near = nearest(kind, statedKinds(kinds));
   if (near === null && typeof apiVersion === 'string' && !apiVersion.startsWith(`${ownGroup}/`)) {
     return foreignKind(kind, apiVersion);
   }
-  const hint = near === null ? `expected one of ${statedKinds.join(', ')}` : `did you mean \`${near}\`?`;
+  const hint = near === null ? `expected one of ${statedKinds(kinds).join(', ')}` : `did you mean \`${near}\`?`;
   return refuse('UnknownKind', `there is no kind ${JSON.stringify(called)}; ${hint}`, kind);
-}
-
-function readGrpcServer(value: Mapping, location: string): DocumentReading {
-  const { document, idle } = httpServerOf(value);
-  const { objects, findings } = readDocument(document, location);
-  const [object] = objects;
-  if (idle.length === 0 || object === undefined) return { objects, findings };
-  const fields = idle.map((field) => `\`${field}\``).join(', ');
-  const message = `${fields} of the GRPCServer ${idle.length === 1 ? 'has' : 'have'} no effect; \`maxConnectionIdle\` closes idle connections`;
-  const { kind, namespace, name } = object;
-  return {
-    objects,
-    findings: [...findings, { code: 'NotYetActive', message, kind, namespace, name, path: idle.slice(0, 1) }],
-  };
 }
 
 function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknown, location: string): DocumentReading {
@@ -166,9 +102,6 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
     const stated = JSON.stringify(value['apiVersion'])?.slice(0, 80);
     const message = `\`apiVersion\` of the ${kind.kind} is ${stated}; expected \`${expected}\``;
     return about('apiVersion', refuse('UnknownKind', message, kind.kind));
-  }
-  if (kind.feature === 'functions' && texts(meta['labels'])[functionLabel] === undefined) {
-    return refuse('ForeignKind', `the ${kind.kind} does not belong to a function; it is ignored`, kind.kind);
   }
   const stray = strayFields(kind, value);
   const findings = stray.findings.map((finding) => ({ ...finding, ...identity(meta) }));
@@ -185,21 +118,6 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
     return about('spec', refuse('NotAnObject', message, kind.kind, named.name));
   }
   return { objects: [makeObject(kind, named, meta, { body, location, imported: false })], findings };
-}
-
-function readEasegress(kind: ResourceKind, value: Mapping, location: string): DocumentReading {
-  if (kind.group !== ownGroup) {
-    return refuse('NotAnObject', `the ${kind.kind} has no \`apiVersion\` and \`metadata.name\`; add both`, kind.kind);
-  }
-  if (isMapping(value['spec'])) {
-    return refuse('NotAnObject', 'the document has a `spec` but no `metadata`; add `metadata: {name: …}`', kind.kind);
-  }
-  const named = readName(kind, value, 'name');
-  if ('code' in named) return { objects: [], findings: [named] };
-  const fields = Object.fromEntries(Object.entries(value).filter(([field]) => !easegressFields.has(field)));
-  const translated = translatedFields(kind.schema, fields);
-  const body = withoutZeroValues(kind.schema, kind.fromEasegress?.(translated) ?? translated);
-  return { objects: [makeObject(kind, named, value, { body, location, imported: true })], findings: [] };
 }
 
 /** Fields beside `spec` that mean nothing. One that would protect inside `spec` makes the document refused. */
@@ -241,7 +159,7 @@ interface Named {
   readonly namespace: string;
 }
 
-function readName(kind: ResourceKind, from: Mapping, field: string): Named | DocumentFinding {
+export function readName(kind: ResourceKind, from: Mapping, field: string): Named | DocumentFinding {
   const { name, namespace } = from;
   const path = field.split('.');
   const stated = { kind: kind.kind, ...identity(from), path };
@@ -267,7 +185,7 @@ interface Contents {
   readonly imported: boolean;
 }
 
-function makeObject(kind: ResourceKind, named: Named, meta: Mapping, contents: Contents): RawObject {
+export function makeObject(kind: ResourceKind, named: Named, meta: Mapping, contents: Contents): RawObject {
   return {
     kind: kind.kind,
     namespace: named.namespace,
@@ -289,7 +207,7 @@ function createdAt(value: unknown): string {
 }
 
 /** Labels and annotations: what is no text cannot be compared with one, so plain values become texts. */
-function texts(value: unknown): Record<string, string> {
+export function texts(value: unknown): Record<string, string> {
   if (!isMapping(value)) return {};
   return Object.fromEntries(
     Object.entries(value).flatMap(([key, member]) =>
@@ -300,11 +218,11 @@ function texts(value: unknown): Record<string, string> {
   );
 }
 
-function refuse(code: DiagnosticCode, message: string, kind = '', name = ''): DocumentReading {
+export function refuse(code: DiagnosticCode, message: string, kind = '', name = ''): DocumentReading {
   return { objects: [], findings: [{ code, message, kind, namespace: 'default', name, path: [] }] };
 }
 
-function about(field: string, { objects, findings }: DocumentReading): DocumentReading {
+export function about(field: string, { objects, findings }: DocumentReading): DocumentReading {
   return { objects, findings: findings.map((finding) => ({ ...finding, path: [field] })) };
 }
 

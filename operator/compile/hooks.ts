@@ -1,0 +1,80 @@
+// The hooks through which the cells of the core call extensions. An extension fills them with `provides` (options.ts).
+
+import { diagnostic, type Diagnostic } from '#proxy/contract/diagnostics.ts';
+import type { Origin, HostMatch } from '#proxy/contract/units.ts';
+import type { Pool, ExpandedFunction } from '#proxy/filters/schemas.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import type { Source } from './emit.ts';
+import type { Hook, Reader } from './graph.ts';
+import type { PortSettings, Place } from './inputs.ts';
+
+/** The backend of a path. */
+export interface PathBackend {
+  /** Null if the path answers 503. */
+  readonly pipeline: string | null;
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+/** Resolves the name in a field of an HTTPServer's path. */
+export const pathBackends: Hook<{
+  readonly field: 'meshService' | 'mqttProxy';
+  readonly resolve: (read: Reader, name: string, place: Place) => PathBackend;
+}> = { name: 'path-backends' };
+
+export function backendNamed(
+  read: Reader,
+  field: 'meshService' | 'mqttProxy',
+  name: string,
+  place: Place,
+): PathBackend {
+  const resolver = read.provided(pathBackends).find((each) => each.field === field);
+  return resolver?.resolve(read, name, place) ?? { pipeline: null, diagnostics: [unsupported(place)] };
+}
+
+/** What a filter that calls a function expands to. */
+export interface FunctionTarget {
+  readonly spec: ExpandedFunction;
+  /** Its inputs include the state of the revisions, so that status can wait until proxies have switched. */
+  readonly source: Source;
+}
+
+type FunctionLookup = (read: Reader, name: string, place: Place) => FunctionTarget | { readonly missing: Diagnostic };
+
+export const functionTargets: Hook<FunctionLookup> = { name: 'function-targets' };
+
+export const functionNamed: FunctionLookup = (read, name, place) =>
+  read.provided(functionTargets)[0]?.(read, name, place) ?? { missing: unsupported(place) };
+
+export interface Discovery {
+  /** Name of the endpoints unit. Null if the pool names no usable registry. */
+  readonly endpoints: string | null;
+  readonly found: readonly Diagnostic[];
+}
+
+/** Adds endpoints to a pool. `service` is the key of the endpoints of the pool's Service. */
+export const discovery: Hook<(read: Reader, pool: Pool, service: string | null, place: Required<Place>) => Discovery> =
+  {
+    name: 'discovery',
+  };
+
+/** In a folder, opens a port that no HTTPServer uses. `title` names the object. It may only read inputs. */
+export const portOpeners: Hook<(read: Reader, port: string) => { title: string; settings: PortSettings } | null> = {
+  name: 'port-openers',
+};
+
+/** The hosts for which the certificate of a Secret is served. `secret` is `namespace/name`. */
+export const certificateHosts: Hook<(read: Reader, secret: string) => readonly string[]> = {
+  name: 'certificate-hosts',
+};
+
+/** With `tenancy: strict`, returns false if the object's claims on hosts do not count, and true for all other objects. */
+export const hostClaimFilters: Hook<(read: Reader, object: Origin) => boolean> = { name: 'host-claim-filters' };
+
+/** The hosts that an object claims, each with its field, for the warnings of the webhook. Null = any host. */
+export const statedHosts: Hook<(object: TypedObject) => readonly { match: HostMatch | null; path: string }[]> = {
+  name: 'stated-hosts',
+};
+
+function unsupported({ object, path }: Place): Diagnostic {
+  return diagnostic('InvalidField', object, path, 'this build of the operator lacks the feature; use another backend');
+}

@@ -1,0 +1,68 @@
+// The Gateway API: classes, Gateways, ListenerSets, HTTP and gRPC routes, and BackendTLSPolicies.
+
+import { nearest } from '#proxy/primitives/nearest.ts';
+import type { GatewayOptions } from '#operator/compile/gateway/options.ts';
+import type { Extension } from '#operator/extension.ts';
+import { foreignKind, statedKinds } from '#operator/resources/documents.ts';
+import type { BackendTlsPolicySpec } from '#operator/resources/gateway/backend-tls-policy.ts';
+import type { GatewayClassSpec } from '#operator/resources/gateway/gateway-class.ts';
+import type { GatewaySpec } from '#operator/resources/gateway/gateway.ts';
+import type { ListenerSetSpec } from '#operator/resources/gateway/listener-set.ts';
+import type { HttpRouteSpec, GrpcRouteSpec } from '#operator/resources/gateway/routes.ts';
+import { gatewayApiKinds, gatewayGroup } from '#operator/resources/gateway/shared.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import {
+  gatewayOptionsOf,
+  gatewayFields,
+  gatewayFolderFields,
+  gatewayServicesFault,
+} from '#operator/settings/gateway-services.ts';
+import { FactsIndex } from '#operator/status/gateway/facts-index.ts';
+import { gatewayCompile } from './compile/compile.ts';
+import { gatewayKinds } from './kinds.ts';
+import { gatewayApiRules } from './rbac.ts';
+
+declare module '#operator/resources/kind.ts' {
+  interface ReadOptions {
+    /** Default: those for a folder of manifests. */
+    readonly gateways?: GatewayOptions;
+  }
+}
+
+declare module '#operator/resources/typed-object.ts' {
+  interface Specs {
+    GatewayClass: GatewayClassSpec;
+    Gateway: GatewaySpec;
+    ListenerSet: ListenerSetSpec;
+    HTTPRoute: HttpRouteSpec;
+    GRPCRoute: GrpcRouteSpec;
+    BackendTLSPolicy: BackendTlsPolicySpec;
+  }
+}
+
+export const gatewayApi: Extension = {
+  kinds: gatewayKinds,
+  rbac: gatewayApiRules,
+  fromDocument: ({ kind, apiVersion }, _location, kinds) =>
+    typeof kind === 'string' && typeof apiVersion === 'string' && isOthersKind(kind, apiVersion, kinds)
+      ? foreignKind(kind, apiVersion)
+      : null,
+  flags: { run: gatewayFolderFields, commands: gatewayFields },
+  checkFlags: gatewayServicesFault,
+  options: (settings) => ({ gateways: gatewayOptionsOf(settings) }),
+  compile: gatewayCompile,
+  status: () => new FactsIndex(),
+  start: async (context) =>
+    context.cluster === null
+      ? {}
+      : (await import('#operator/startup/open-gateways.ts')).startGateways(context, context.cluster.client),
+};
+
+/** Istio and Linkerd use names of the Gateway API in their own groups, and its TCPRoute resembles HTTPRoute. */
+function isOthersKind(kind: string, apiVersion: string, kinds: Kinds): boolean {
+  if (!apiVersion.includes('/') || apiVersion.startsWith(`${ownGroup}/`)) return false;
+  if (apiVersion.startsWith(`${gatewayGroup}/`)) return /^(?:TCP|UDP|TLS)Route$/.test(kind);
+  const similar = kinds.get(kind) === undefined ? nearest(kind, statedKinds(kinds)) : kind;
+  return gatewayApiKinds.has(similar ?? '');
+}

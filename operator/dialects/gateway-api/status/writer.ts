@@ -1,0 +1,54 @@
+// Writes the status of the Gateway API's objects, and removes ours from those that are no longer ours.
+
+import { gatewayApiKinds } from '#operator/resources/gateway/shared.ts';
+import { programmedHolder } from '#operator/status/gateway/body.ts';
+import { concerns } from '#operator/status/gateway/findings.ts';
+import type { ObjectStatus } from '#operator/status/status.ts';
+import { BundleWatch } from '#operator/status/writing/bundle-watch.ts';
+import { gatewayApiWrite, type GatewayApiOptions } from '#operator/status/writing/gateway-status.ts';
+import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/status/writing/kind-writer.ts';
+
+export function gatewayWriter(deps: WriterDeps, options: Omit<GatewayApiOptions, 'bundle'>): KindWriter {
+  const { client, clock, statuses, recheck } = deps;
+  const recheckClasses = (): void => {
+    for (const [key, { gatewayApi }] of statuses.all) if (gatewayApi?.kind === 'class') recheck(key);
+  };
+  const bundle = new BundleWatch({ client, clock, changed: recheckClasses });
+  // The GatewayClass of an older bundle has no `supportedFeatures`.
+  let listsFeatures = true;
+  const failed = ({ message }: Error): void => {
+    if (message.includes('.status.supportedFeatures')) listsFeatures = false;
+  };
+  // The source of the addresses ends together with the writer, so this needs no unsubscribing.
+  options.ownAddresses?.onChange(recheck);
+  return {
+    kinds: [...gatewayApiKinds],
+    attempt(write) {
+      const { status, present, owned } = write;
+      const isClass = status.gatewayApi?.kind === 'class';
+      if (isClass) bundle.start();
+      const known = { ...options, bundle, sharedAddresses: deps.addresses(), listsFeatures, now: deps.wallClock() };
+      const wanted = gatewayApiWrite(status, { status: present, owned }, known);
+      if (wanted === null) return write.settled();
+      const left = isClass ? 0 : write.termWait(wanted.doubt === 'missing');
+      if (left > 0) return later(left);
+      const wait = wanted.doubt === 'pending' ? write.wait(pendingMs) : 0;
+      return wait > 0 ? later(wait) : write.apply(wanted.body, wanted.id, failed);
+    },
+    storedConditions: (status) => programmedHolder(status, options),
+    unreported,
+    reset() {
+      bundle.stop();
+      listsFeatures = true;
+    },
+  };
+}
+
+/** A Gateway without a class has no conditions, and a route has none for a parent that does not exist. */
+function unreported({ object, diagnostics, gatewayApi }: ObjectStatus): ObjectStatus['diagnostics'] {
+  // An Event needs a namespace.
+  if (object.kind === 'GatewayClass') return [];
+  if (gatewayApi === undefined) return diagnostics;
+  if (gatewayApi.kind !== 'parents') return [];
+  return diagnostics.filter(({ path }) => !gatewayApi.entries.some(({ parent }) => concerns(path, parent)));
+}

@@ -1,0 +1,88 @@
+// How Ingresses and IngressClasses are read, reviewed and explained.
+
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { parseObjectName } from '#operator/nginx/keys.ts';
+import { isNginxClass, configMapOptions } from '#operator/nginx/options.ts';
+import { objectsNamed } from '#operator/nginx/translate.ts';
+import { readableAnnotations, legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
+import { ingressClassKind } from '#operator/resources/ingress/class.ts';
+import { ingressKind } from '#operator/resources/ingress/ingress.ts';
+import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
+import { readIngress } from '#operator/resources/ingress/read-ingress.ts';
+import type { ResourceKind, ReadOptions, SharedKind } from '#operator/resources/kind.ts';
+import { fieldOf, objectNamed, itemsOf, type NamedObject } from '#operator/resources/named-objects.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { entries, referenceKey } from '#operator/resources/references.ts';
+import { whyNotOurIngress } from './not-ours.ts';
+
+const shared: SharedKind = {
+  classOf: ({ spec, annotations }) => JSON.stringify([spec['ingressClassName'], annotations[legacyClassAnnotation]]),
+  isOurs({ spec, annotations }, find, { ingress = ingressOfFiles }) {
+    const named = spec['ingressClassName'];
+    const legacy = annotations[legacyClassAnnotation];
+    if (isNginxClass(ingress.nginx, typeof named === 'string' ? named : (legacy ?? null))) return true;
+    // The API server has put the default class into the field of an Ingress that names none.
+    if (typeof named !== 'string') return legacy === ingress.className;
+    const known = find(`IngressClass//${named}`);
+    if (known === undefined) return ingress.classByName && named === ingress.className;
+    return known.spec['controller'] === ingress.controller;
+  },
+  context({ spec: { ingressClassName: named } }, find) {
+    const known = typeof named === 'string' ? find(`IngressClass//${named}`) : undefined;
+    return known === undefined ? [] : [known];
+  },
+  warning: (text, object, { ingress }) => (hasNginxClass(object, ingress?.nginx) ? aboutNginxClass(text) : text),
+};
+
+export const ingressKinds: readonly ResourceKind[] = [
+  {
+    ...ingressKind,
+    read: ({ spec, annotations }, { ingress }) => readIngress(spec, annotations, ingress?.nginx),
+    usedAnnotations: readableAnnotations,
+    references,
+    namedObjects: namedByIngress,
+    shared,
+    explain: { hosts: (spec) => entries(spec['rules']).map(({ host }) => host), whyNotOurs: whyNotOurIngress },
+  },
+  // It states no hosts, but decides whether an Ingress gets them.
+  { ...ingressClassKind, usedAnnotations: (all) => all, explain: { hosts: () => [] } },
+];
+
+function references(object: RawObject, { ingress, configMaps }: ReadOptions): string[] {
+  const { namespace, spec, annotations } = object;
+  const keysOf = (
+    kind: 'Secret' | 'ConfigMap',
+    all: readonly { name: string; namespace?: string | null }[],
+  ): string[] => all.flatMap((one) => referenceKey(kind, one.name, one.namespace, namespace));
+  const secrets = [
+    ...keysOf('Secret', objectsNamed(annotations, 'Secret')),
+    // `tls` can only refer to Secrets in the same namespace.
+    ...entries(spec['tls']).flatMap(({ secretName }) => referenceKey('Secret', secretName, null, namespace)),
+  ];
+  if (configMaps !== true) return secrets;
+  const options = hasNginxClass(object, ingress?.nginx) ? configMapOptions : [];
+  const global = options.flatMap((option) => parseObjectName(ingress?.nginx.config[option]?.trim() ?? '') ?? []);
+  return [...secrets, ...keysOf('ConfigMap', [...objectsNamed(annotations, 'ConfigMap'), ...global])];
+}
+
+function* namedByIngress(spec: unknown): Generator<NamedObject> {
+  yield* ofBackend(fieldOf(spec, 'defaultBackend'), 'spec.defaultBackend');
+  for (const [i, rule] of itemsOf(spec, 'rules')) {
+    for (const [j, path] of itemsOf(fieldOf(rule, 'http'), 'paths')) {
+      yield* ofBackend(fieldOf(path, 'backend'), `spec.rules[${i}].http.paths[${j}].backend`);
+    }
+  }
+}
+
+function ofBackend(backend: unknown, at: string): Iterable<NamedObject> {
+  return objectNamed(fieldOf(backend, 'service'), 'name', {
+    kind: 'Service',
+    path: `${at}.service.name`,
+    result: 'its paths answer 503',
+  });
+}
+
+/** Names the gateway, because the reader may only know of ingress-nginx, where the paths still work. */
+function aboutNginxClass(warning: string): string {
+  return `easegress: ${warning.replace(/^metadata\.annotations\["nginx\.ingress\.kubernetes\.io\/([^"]+)"\]/, '$1')}`;
+}

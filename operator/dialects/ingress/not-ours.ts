@@ -1,0 +1,52 @@
+// Explains which Ingresses are left to another controller, and why.
+
+import { quotedClass, type WhyNotOurs } from '#operator/commands/not-ours.ts';
+import { ingressOfFiles } from '#operator/compile/ingress/options.ts';
+import { legacyClassAnnotation } from '#operator/resources/ingress/annotations.ts';
+import { defaultClassAnnotation } from '#operator/resources/ingress/class.ts';
+import { hasNginxClass } from '#operator/resources/ingress/nginx-class.ts';
+import type { ReadOptions } from '#operator/resources/kind.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+
+export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingressOfFiles }: ReadOptions): WhyNotOurs {
+  const classes = new Map(objects.filter(({ kind }) => kind === 'IngressClass').map((one) => [one.name, one]));
+  const standard = defaultOf([...classes.values()]);
+  const right = `set \`ingressClassName: ${ingress.className}\` to have it served here`;
+  const ofAnother = ({ name, spec }: RawObject): string | null => {
+    const { controller } = spec;
+    return controller === ingress.controller
+      ? null
+      : `IngressClass ${name} belongs to the controller ${quotedClass(controller)}`;
+  };
+
+  const ofIngress = ({ spec, annotations }: RawObject): string | null => {
+    const { ingressClassName: named } = spec;
+    const legacy = annotations[legacyClassAnnotation];
+    if (typeof named === 'string' && named !== '') {
+      const stated = classes.get(named);
+      // Where classes cannot be read their names decide; elsewhere one that is missing has a finding.
+      const byName = ingress.classByName && !ingress.classless && named !== ingress.className;
+      const reason =
+        stated === undefined ? (byName ? `\`ingressClassName\` is ${quotedClass(named)}` : null) : ofAnother(stated);
+      const both = legacy === undefined ? '' : ` and takes precedence over the annotation ${legacyClassAnnotation}`;
+      return reason === null ? null : `${reason}${both}; ${right}`;
+    }
+    if (legacy !== undefined) {
+      if (legacy === ingress.className) return null;
+      return `the annotation ${legacyClassAnnotation} says ${quotedClass(legacy)}; ${right}`;
+    }
+    if (standard !== null) {
+      const reason = ofAnother(standard);
+      return reason === null ? null : `it names no class, and the default ${reason}; ${right}`;
+    }
+    return ingress.classless ? null : `it names no class, and no IngressClass is the default one; ${right}`;
+  };
+
+  return (object) => (hasNginxClass(object, ingress.nginx) ? null : ofIngress(object));
+}
+
+/** Of several the newest, then the first by name (compile/ingress/class.ts). */
+function defaultOf(classes: readonly RawObject[]): RawObject | null {
+  const marked = classes.filter(({ annotations }) => annotations[defaultClassAnnotation] === 'true');
+  return marked.toSorted((a, b) => (a.createdAt < b.createdAt ? 1 : a.createdAt > b.createdAt ? -1 : 0))[0] ?? null;
+}

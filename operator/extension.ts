@@ -1,0 +1,114 @@
+// The contract between the operator's core and its dialects and features. The core imports none of them: each exports an
+// Extension, and startup/extensions.ts lists them. Every field is optional. docs/write-a-controller.md has an example.
+//
+// With `declare module`, an extension also adds its flags to `Settings`, its options to `ReadOptions`, and its kinds to
+// `Specs`.
+
+import type { z } from 'zod';
+import type { ConnectSettings } from '#proxy/primitives/connect-policy.ts';
+import type { Admin } from '#proxy/process/admin.ts';
+import type { Metrics } from '#proxy/process/metrics.ts';
+import type { Route } from '#operator/admin-api/route.ts';
+import type { Verdict, AdmissionRequest } from '#operator/admission/review.ts';
+import type { CompileHooks } from '#operator/compile/options.ts';
+import type { Tenancy } from '#operator/compile/tenancy/options.ts';
+import type { AccessRule } from '#operator/kubernetes/access.ts';
+import type { ApiClient } from '#operator/kubernetes/client.ts';
+import type { Leadership } from '#operator/kubernetes/leadership.ts';
+import type { FleetSharing } from '#operator/peers/fleet-sharing.ts';
+import type { StreamDoor } from '#operator/publish/door.ts';
+import type { Identity } from '#operator/publish/identity/identity.ts';
+import type { IdentityVerifier } from '#operator/publish/verifier.ts';
+import type { FleetPort } from '#operator/resources/fleet-port.ts';
+import type { DocumentReader, ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
+import type { Address } from '#operator/settings/optional-address.ts';
+import type { KubernetesSource } from '#operator/sources/kubernetes.ts';
+import type { ControlCore, ControlPart, Control } from '#operator/startup/control.ts';
+import type { KindStatus } from '#operator/status/status.ts';
+import type { StatusWriting } from '#operator/status/writing/open-writing.ts';
+
+export interface Extension {
+  /** Kinds that the operator reads from files and watches in a cluster. */
+  readonly kinds?: readonly ResourceKind[];
+  /** Permissions for the roles of the chart. Reading a kind without a `feature` is granted anyway. */
+  readonly rbac?: readonly AccessRule[];
+  /** Reads documents that are not Kubernetes manifests. */
+  readonly fromDocument?: DocumentReader;
+  /** `easegress operator` takes all three groups, and commands that compile take the first two. */
+  readonly flags?: { readonly [group in FlagGroup]?: z.ZodRawShape };
+  /** Finds flags of the operator that contradict each other. */
+  readonly checkFlags?: (settings: Settings) => FlagFault | null;
+  /** Derives its options for reading and compiling from the flags. */
+  readonly options?: (settings: Settings) => Partial<ReadOptions>;
+  readonly compile?: CompileHooks;
+  /** A status that only depends on objects and acks. Commands compute it too. */
+  readonly status?: () => KindStatus;
+  /** Called before the initial compile, but not by commands. Import the code here, so that only those who need it load it. */
+  readonly start?: (context: StartContext) => Promise<Running>;
+}
+
+export type FlagGroup = 'run' | 'commands' | 'operator';
+
+/** `path` has the name of the flag, and `message` says what is expected. */
+export interface FlagFault {
+  path: string[];
+  message: string;
+}
+
+/** The flags of the core that extensions read (startup/settings). Flags that a command does not take have their defaults. */
+export interface Settings {
+  readonly kubernetes: boolean;
+  readonly kubeconfig: string;
+  readonly context: string;
+  readonly namespace: readonly string[];
+  readonly className: string;
+  readonly tenancy: Tenancy;
+  readonly fleetPorts: readonly FleetPort[];
+  readonly webhookListen: Address | null;
+  readonly stateDir: string;
+  readonly release: string;
+  readonly podName: string;
+  readonly podNamespace: string;
+  readonly podAddress: string;
+}
+
+export interface StartContext extends ControlCore {
+  readonly settings: Settings;
+  readonly env: NodeJS.ProcessEnv;
+  readonly leadership: Leadership;
+  /** Null if objects come from files. */
+  readonly cluster: {
+    readonly client: ApiClient;
+    readonly source: KubernetesSource;
+    readonly addresses: StatusWriting['addresses'];
+  } | null;
+  /** The settings of the proxy in the same process. Only `easegress run` has one. */
+  readonly proxy: (ConnectSettings & { readonly portOffset: number }) | null;
+}
+
+export interface Running extends ControlPart {
+  /** Called after the initial compile and before proxies connect. */
+  open?(context: OpenContext): void | Promise<void>;
+  /** Routes for Easegress's admin API, if that is on. */
+  routes?(control: Control): Promise<readonly Route[]>;
+}
+
+export interface OpenContext {
+  readonly control: Control;
+  readonly admin: Admin;
+  readonly metrics: Metrics;
+  /** Disposed before the control plane. */
+  readonly run: AsyncDisposableStack;
+  /** Null in `easegress run`, which has no push port. */
+  readonly fleet: FleetContext | null;
+}
+
+export interface FleetContext {
+  readonly identity: Identity;
+  /** The reports of proxies. */
+  readonly sharing: FleetSharing;
+  /** The push port opens with these. An extension may wrap the verifier, and add handlers by path. */
+  readonly push: { verifier: IdentityVerifier; readonly handlers: Map<string, StreamDoor> };
+  /** An extension may set the handler of the mutating webhook. */
+  readonly webhook: { inject?: (request: AdmissionRequest) => Verdict };
+}

@@ -1,0 +1,107 @@
+// Functions: inline JavaScript, containers and Knative Services behind a route. Their permissions are in rbac.ts, because
+// the chart grants them per namespace and runtime.
+
+import { functionCell } from '#operator/compile/functions/functions.ts';
+import { functionMember } from '#operator/compile/functions/member.ts';
+import {
+  functionsOfFiles,
+  type FunctionOptions,
+  allowedFunction,
+  functionOptions,
+} from '#operator/compile/functions/options.ts';
+import { revisionClaim, functionRevisions } from '#operator/compile/functions/revisions.ts';
+import { functionTarget } from '#operator/compile/functions/target.ts';
+import { provide } from '#operator/compile/graph.ts';
+import { statedHosts, functionTargets } from '#operator/compile/hooks.ts';
+import { hostMatches } from '#operator/compile/ingress/claims.ts';
+import type { CompileHooks } from '#operator/compile/options.ts';
+import { addMember } from '#operator/dialects/ingress/compile/compile.ts';
+import type { Extension } from '#operator/extension.ts';
+import { refuse } from '#operator/resources/documents.ts';
+import { easegressFunctionHint } from '#operator/resources/function/easegress-function.ts';
+import { readFunction } from '#operator/resources/function/read-function.ts';
+import { functionReferences } from '#operator/resources/function/references.ts';
+import { type FunctionRevisionSpec, functionRevisionKind } from '#operator/resources/function/revision.ts';
+import { type FunctionSpec, functionKind } from '#operator/resources/function/spec.ts';
+import type { ResourceKind } from '#operator/resources/kind.ts';
+import { fieldOf, objectNamed } from '#operator/resources/named-objects.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { entries } from '#operator/resources/references.ts';
+import { readBounded } from '#operator/resources/regexp-bounds.ts';
+import { functionFields, functionsFault, functionOptionsOf } from '#operator/settings/functions.ts';
+
+declare module '#operator/resources/kind.ts' {
+  interface ReadOptions {
+    /** Default: those for a folder of manifests. */
+    readonly functions?: FunctionOptions;
+  }
+}
+
+declare module '#operator/resources/typed-object.ts' {
+  interface Specs {
+    FunctionSpec: FunctionSpec;
+    ControllerRevision: FunctionRevisionSpec;
+  }
+}
+
+const kind: ResourceKind = {
+  ...functionKind,
+  read: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
+  references,
+  namedObjects: (spec) =>
+    objectNamed(fieldOf(spec['route'], 'pipelineRef'), 'name', {
+      kind: 'Pipeline',
+      path: 'spec.route.pipelineRef.name',
+      result: 'the route answers 503',
+    }),
+  explain: { hosts: (spec) => entries([spec['route']]).flatMap(({ hosts }) => hosts) },
+};
+
+const revisionKind: ResourceKind = {
+  ...functionRevisionKind,
+  enabled: (options) => (Array.isArray(options.functions?.namespaces) ? options.functions.namespaces : false),
+  references,
+};
+
+const compile: CompileHooks = {
+  outputs: { FunctionSpec: functionCell },
+  start(graph, options) {
+    if (options.functions !== undefined) graph.set(functionOptions, '', options.functions);
+  },
+  restrict: (parsed, options) =>
+    allowedFunction(parsed, options.functions ?? functionsOfFiles, options.tenancy ?? 'trusted'),
+  claims(object, context) {
+    if (object.kind === 'FunctionSpec') addMember(functionMember(object), context);
+    const revision = object.kind === 'ControllerRevision' ? revisionClaim(object) : null;
+    if (revision !== null) context.add(functionRevisions, revision);
+  },
+  provides: [
+    provide(functionTargets, functionTarget),
+    provide(statedHosts, (object) =>
+      (object.kind === 'FunctionSpec' ? functionMember(object).hosts : []).map(({ host, field }) => ({
+        match: hostMatches(host)[0] ?? null,
+        path: field,
+      })),
+    ),
+  ],
+};
+
+export const functions: Extension = {
+  kinds: [kind, revisionKind],
+  fromDocument(document) {
+    const hint =
+      typeof document['kind'] === 'string' && document['kind'] !== '' ? null : easegressFunctionHint(document);
+    return hint === null ? null : refuse('NotAnObject', hint);
+  },
+  flags: { commands: functionFields },
+  checkFlags: functionsFault,
+  options: (settings) => ({ functions: functionOptionsOf(settings) }),
+  compile,
+  start: async (context) => (await import('#operator/startup/open-functions.ts')).startFunctions(context),
+};
+
+function references(object: RawObject): string[] {
+  return (['Secret', 'ConfigMap'] as const).flatMap((wanted) =>
+    functionReferences(object, wanted).map((name) => `${wanted}/${object.namespace}/${name}`),
+  );
+}

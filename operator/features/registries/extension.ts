@@ -1,0 +1,71 @@
+// Service registries: pools get instances from Consul, Eureka, Nacos, etcd and ZooKeeper, and Services are announced there.
+
+import { sourcesIn } from '#proxy/primitives/sourced-text.ts';
+import { provide } from '#operator/compile/graph.ts';
+import { discovery } from '#operator/compile/hooks.ts';
+import { precedenceText, precedenceOf } from '#operator/compile/hosts.ts';
+import { registryClaims } from '#operator/compile/registries/admitted.ts';
+import { discovered, discoveryOf } from '#operator/compile/registries/pools.ts';
+import { registryCell } from '#operator/compile/registries/registry.ts';
+import type { Extension } from '#operator/extension.ts';
+import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
+import { readDocument } from '#operator/resources/documents.ts';
+import type { ResourceKind } from '#operator/resources/kind.ts';
+import { configMapsIn } from '#operator/resources/references.ts';
+import { type DiscoveredAddress, discoveredKind } from '#operator/resources/registry/discovered-service.ts';
+import { isEasegressRegistry, serviceRegistryOf } from '#operator/resources/registry/easegress-registries.ts';
+import { readRegistry } from '#operator/resources/registry/read-registry.ts';
+import {
+  serviceRegistrySchema,
+  serviceRegistryKind,
+  type ServiceRegistrySpec,
+} from '#operator/resources/registry/service-registry.ts';
+import { registryFields } from '#operator/settings/registries.ts';
+
+declare module '#operator/resources/kind.ts' {
+  interface ReadOptions {
+    /** Whether a cluster's ServiceRegistries are watched. */
+    readonly registries?: boolean;
+  }
+}
+
+declare module '#operator/resources/typed-object.ts' {
+  interface Specs {
+    ServiceRegistry: ServiceRegistrySpec;
+  }
+}
+
+const kind: ResourceKind = {
+  ...serviceRegistryKind,
+  enabled: (options) => options.registries === true,
+  alwaysListed: true,
+  read: ({ spec }) => readRegistry(spec),
+  references: ({ spec, namespace }) => configMapsIn(spec, namespace),
+  sources: (spec) => sourcesIn(serviceRegistrySchema, spec),
+};
+
+export const registries: Extension = {
+  kinds: [kind],
+  rbac: [readerOf(kind), statusWriterOf(kind, 'ServiceRegistries get no conditions')],
+  fromDocument(document, location, kinds) {
+    const stated = String(document['kind']);
+    return isEasegressRegistry(stated) ? readDocument(serviceRegistryOf(stated, document), location, kinds) : null;
+  },
+  flags: { operator: registryFields },
+  options: (settings) => ({ registries: settings.registries }),
+  compile: {
+    outputs: { ServiceRegistry: registryCell },
+    inputs: {
+      // Type-safe because only this feature makes the kind.
+      [discoveredKind]: (graph, key, spec) =>
+        graph.set(discovered, key, spec && (spec['addresses'] as DiscoveredAddress[])),
+    },
+    claims(object, { add, source }) {
+      if (object.kind !== 'ServiceRegistry') return;
+      const member = precedenceText(precedenceOf(source, object.createdAt));
+      add(registryClaims, { key: object.namespace, member, value: object.name });
+    },
+    provides: [provide(discovery, discoveryOf)],
+  },
+  start: async (context) => (await import('#operator/startup/open-announcements.ts')).startRegistries(context),
+};

@@ -1,0 +1,23 @@
+// The result of reading one document of a file.
+
+import type { DiagnosticCode } from '#proxy/contract/diagnostics.ts';
+import type { FieldPath } from './finding.ts';
+import type { RawObject } from './object.ts';
+
+export interface DocumentFinding {
+  readonly code: DiagnosticCode;
+  readonly message: string;
+  /** What the document calls itself, as far as it can be read. */
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** The field, from the top of the document. */
+  readonly path: FieldPath;
+}
+
+export interface DocumentReading {
+  readonly objects: readonly RawObject[];
+  /** For a list: where each of `objects` is in the document. */
+  readonly items?: readonly FieldPath[];
+  readonly findings: readonly DocumentFinding[];
+}

@@ -1,0 +1,21 @@
+// Which kinds are read from a cluster, and in which namespaces.
+
+import { configMapKind } from './config-map.ts';
+import type { ReadOptions, ResourceKind } from './kind.ts';
+
+/** The namespaces to read the kind in. `` stands for all of them, and an empty list means that it is not read. */
+export function namespacesOf(kind: ResourceKind, options: ReadOptions): readonly string[] {
+  const { namespaces = [], configMaps = false } = options;
+  const enabled =
+    kind === configMapKind ? configMaps || isNeeded('ConfigMap', options) : (kind.enabled?.(options) ?? true);
+  if (enabled === false) return [];
+  if (enabled !== true) return enabled.filter((name) => namespaces.length === 0 || namespaces.includes(name));
+  if (namespaces.length === 0) return [''];
+  // Permissions that are limited to some namespaces do not cover cluster-scoped kinds.
+  return kind.scope === 'Cluster' ? [] : namespaces;
+}
+
+/** Whether an enabled kind needs the objects of this one. */
+export function isNeeded(kind: 'ConfigMap' | 'Namespace', options: ReadOptions): boolean {
+  return options.kinds.all.some(({ needs, enabled }) => needs?.includes(kind) === true && enabled?.(options) !== false);
+}

@@ -1,0 +1,98 @@
+// Finds the Secrets, ConfigMaps and files that an unvalidated object refers to, for the sources that fetch them. Compile
+// checks whether the references are allowed.
+
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { mappingOf } from '#proxy/primitives/mapping.ts';
+import { isElsewhere, type SourcedText, sourcesIn, type SourceUse } from '#proxy/primitives/sourced-text.ts';
+import { isOurs } from './class-name.ts';
+import type { ReadOptions, Kinds } from './kind.ts';
+import type { RawObject } from './object.ts';
+
+/** Above the limits of all schemas. Further references are ignored. */
+const most = 1024;
+
+/** Keys of the Secrets and ConfigMaps to fetch, without duplicates. Objects of other gateways have none. */
+export function referencesOf(object: RawObject, options: ReadOptions): readonly string[] {
+  const kind = options.kinds.get(object.kind);
+  if (kind === undefined || !isOurs(object, options)) return [];
+  const sourced = (kind.sources?.(object.spec) ?? []).flatMap(({ source: { secretKeyRef } }) =>
+    referenceKey('Secret', secretKeyRef?.name, secretKeyRef?.namespace, object.namespace),
+  );
+  const keys = [...new Set([...(kind.references?.(object, options) ?? []), ...sourced])];
+  const keysOf = (wanted: string): string[] => keys.filter((key) => key.startsWith(`${wanted}/`)).slice(0, most);
+  const readsConfigMaps = options.configMaps === true || kind.needs?.includes('ConfigMap') === true;
+  return [...keysOf('Secret'), ...(readsConfigMaps ? keysOf('ConfigMap') : [])];
+}
+
+/** A list with the key, or an empty one if the name is not valid. `usual` applies if no namespace is stated. */
+export function referenceKey(kind: 'Secret' | 'ConfigMap', name: unknown, namespace: unknown, usual: string): string[] {
+  if (typeof name !== 'string' || name === '') return [];
+  return [`${kind}/${typeof namespace === 'string' && namespace !== '' ? namespace : usual}/${name}`];
+}
+
+/** The Secrets in `spec.certificateRefs`. */
+export function certificateReferences({ spec, namespace }: RawObject): string[] {
+  return entries(spec['certificateRefs']).flatMap((ref) =>
+    referenceKey('Secret', ref['name'], ref['namespace'], namespace),
+  );
+}
+
+/** Finds `{valueFrom: {configMapKeyRef: {name, namespace?}}}` in any field below `value`. */
+export function configMapsIn(value: unknown, namespace: string): string[] {
+  const found = new Set<string>();
+  const collect = (member: unknown): void => {
+    if (typeof member !== 'object' || member === null || found.size >= most) return;
+    if ('valueFrom' in member) {
+      const reference = mappingOf(mappingOf(member.valueFrom)['configMapKeyRef']);
+      for (const key of referenceKey('ConfigMap', reference['name'], reference['namespace'], namespace)) found.add(key);
+    }
+    for (const inner of Object.values(member)) collect(inner);
+  };
+  collect(value);
+  return [...found];
+}
+
+/** Files that an object refers to, as written, without duplicates. */
+export function fileReferences({ kind, spec }: RawObject, kinds: Kinds): readonly string[] {
+  return [...new Set((kinds.get(kind)?.sources?.(spec) ?? []).flatMap(({ source }) => source.file ?? []))];
+}
+
+/** References of an object's filters to Secrets, ConfigMaps and files. */
+export function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
+  return filtersIn(kind, spec).flatMap(sourcesOf);
+}
+
+/** Fields of the filters of an object that may contain Rego source or refer to it. */
+export function regoFields({ kind, spec }: RawObject): readonly SourcedText[] {
+  return filtersIn(kind, spec).flatMap((filter) => {
+    const field = filterSchemas.get(String(filter['kind']))?.regoField;
+    const value = field === undefined ? null : filter[field];
+    return typeof value === 'string' || isElsewhere(value) ? [value] : [];
+  });
+}
+
+function filtersIn(kind: string, spec: RawObject['spec']): readonly RawObject['spec'][] {
+  switch (kind) {
+    case 'Filter':
+      return [spec];
+    case 'Pipeline':
+      return entries(spec['filters']);
+    case 'GlobalFilter':
+      return entries([spec['beforePipeline'], spec['afterPipeline']]).flatMap((side) => filtersIn('Pipeline', side));
+    default:
+      return [];
+  }
+}
+
+function sourcesOf(filter: Readonly<Record<string, unknown>>): readonly SourceUse[] {
+  const schema = filterSchemas.get(String(filter['kind']));
+  return schema === undefined ? [] : sourcesIn(schema.spec, filter);
+}
+
+/** The mappings in an unvalidated list. */
+export function entries(value: unknown): readonly Readonly<Record<string, unknown>>[] {
+  if (!Array.isArray(value)) return [];
+  return value
+    .slice(0, most)
+    .filter((entry): entry is Record<string, unknown> => typeof entry === 'object' && entry !== null);
+}

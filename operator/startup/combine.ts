@@ -1,0 +1,58 @@
+// Turns a list of extensions into what each stage of the core takes.
+
+import type { Route } from '#operator/admin-api/route.ts';
+import type { CompileHooks } from '#operator/compile/options.ts';
+import type { Running, OpenContext, StartContext, Extension, FlagGroup } from '#operator/extension.ts';
+import { kindTable } from '#operator/resources/index.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import type { KindStatus } from '#operator/status/status.ts';
+import type { ControlCore, Control, ControlPart } from './control.ts';
+
+export function kindsOf(list: readonly Extension[]): Kinds {
+  return kindTable(
+    list.flatMap((each) => each.kinds ?? []),
+    list.flatMap((each) => each.fromDocument ?? []),
+  );
+}
+
+export function compileHooksOf(list: readonly Extension[]): CompileHooks[] {
+  return list.flatMap((each) => each.compile ?? []);
+}
+
+export function statusesOf(list: readonly Extension[]): KindStatus[] {
+  return list.flatMap((each) => each.status?.() ?? []);
+}
+
+/** The type has no fields, because each extension declares those of its flags in `Settings`. */
+export function flagFieldsOf(list: readonly Extension[], ...groups: readonly FlagGroup[]): Record<never, never> {
+  return Object.fromEntries(
+    list.flatMap(({ flags }) => groups.flatMap((group) => Object.entries(flags?.[group] ?? {}))),
+  );
+}
+
+/** The running parts of the extensions. */
+export class RunningExtensions {
+  private readonly list: readonly Extension[];
+  private readonly context: Omit<StartContext, keyof ControlCore>;
+  private readonly running: Running[] = [];
+
+  constructor(list: readonly Extension[], context: Omit<StartContext, keyof ControlCore>) {
+    this.list = list;
+    this.context = context;
+  }
+
+  /** For `extend` of the control plane. */
+  readonly start = async (core: ControlCore): Promise<ControlPart[]> => {
+    for (const { start } of this.list)
+      if (start !== undefined) this.running.push(await start({ ...this.context, ...core }));
+    return [...statusesOf(this.list).map((status) => ({ status })), ...this.running];
+  };
+
+  async open(context: OpenContext): Promise<void> {
+    for (const each of this.running) await each.open?.(context);
+  }
+
+  async routes(control: Control): Promise<Route[]> {
+    return (await Promise.all(this.running.map(async (each) => (await each.routes?.(control)) ?? []))).flat();
+  }
+}

@@ -1,0 +1,28 @@
+// The list of dialects and features. Nothing else in the core imports them.
+
+import { easegress } from '#operator/dialects/easegress/extension.ts';
+import { gatewayApi } from '#operator/dialects/gateway-api/extension.ts';
+import { ingress } from '#operator/dialects/ingress/extension.ts';
+import { knative } from '#operator/dialects/knative/extension.ts';
+import type { Extension } from '#operator/extension.ts';
+import { functions } from '#operator/features/functions/extension.ts';
+import { mesh } from '#operator/features/mesh/extension.ts';
+import { mqtt } from '#operator/features/mqtt/extension.ts';
+import { purge } from '#operator/features/purge/extension.ts';
+import { registries } from '#operator/features/registries/extension.ts';
+import { kindsOf } from './combine.ts';
+
+export const extensions: readonly Extension[] = [
+  ingress,
+  knative,
+  gatewayApi,
+  functions,
+  mesh,
+  registries,
+  mqtt,
+  purge,
+  // Last, because it reports all of Easegress's kinds that no other extension reads.
+  easegress,
+];
+
+export const kinds = kindsOf(extensions);

@@ -1,0 +1,7 @@
+// The list of features. Nothing in the core imports them.
+
+import type { ProxyFeature } from '#proxy/runtime/feature.ts';
+import { meshIdentity } from './mesh/feature.ts';
+import { mqtt } from './mqtt/feature.ts';
+
+export const features: readonly ProxyFeature[] = [meshIdentity, mqtt];

@@ -1,0 +1,13 @@
+// The main thread's part of MQTT: readiness, metrics, and the operator's questions about brokers.
+
+import { registerBrokerMetrics } from '#proxy/runtime/broker-metrics.ts';
+import { answerAboutBrokers } from '#proxy/runtime/broker-questions.ts';
+import type { MainContext, MainPart } from '#proxy/runtime/feature.ts';
+import { awaitStores } from '#proxy/runtime/store-wait.ts';
+
+export function startMqtt({ serving: { runtime }, metrics, log }: MainContext): MainPart {
+  awaitStores(runtime, log);
+  answerAboutBrokers(runtime);
+  registerBrokerMetrics(metrics, runtime);
+  return {};
+}

@@ -1,0 +1,30 @@
+// The contract between the proxy's core and its features. The core imports none of them: features/index.ts lists them. Both
+// functions run once, so a feature adds nothing to the path of a request.
+
+import type { ThreadFeature } from '#proxy/data-plane/thread-feature.ts';
+import type { Log } from '#proxy/process/log.ts';
+import type { Metrics } from '#proxy/process/metrics.ts';
+import type { ProxySettings } from '#proxy/settings.ts';
+import type { Serving } from './serving.ts';
+import type { StreamSourceOptions } from '#proxy/sources/stream.ts';
+
+export interface ProxyFeature {
+  /** Runs in the main thread once the units from disk are served. Import the code here, to keep it out of data threads. */
+  readonly start?: (context: MainContext) => Promise<MainPart>;
+  readonly thread?: ThreadFeature;
+}
+
+export interface MainContext {
+  readonly settings: ProxySettings;
+  readonly serving: Serving;
+  readonly metrics: Metrics;
+  readonly log: Log;
+  readonly run: AsyncDisposableStack;
+}
+
+export interface MainPart {
+  /** A further reason why /readyz fails, or null. */
+  notReady?(): string | null;
+  /** Replaces how the push stream verifies the operator, and adds headers to it. */
+  readonly connection?: Pick<StreamSourceOptions, 'readCa' | 'headers'>;
+}

@@ -1,0 +1,193 @@
+// Starts a proxy and connects its parts. `easegress run` and `npm start` pass their own source; otherwise units come from the
+// operator's push stream.
+
+import { readFile } from 'node:fs/promises';
+import { operatorName } from '#proxy/contract/messages.ts';
+import { unitKinds } from '#proxy/contract/units.ts';
+import type { RequestHooks } from '#proxy/data-plane/thread-settings.ts';
+import { registerTlsMetrics } from '#proxy/data-plane/tls-cells.ts';
+import { filterKinds } from '#proxy/filters/index.ts';
+import { startAdmin, type Admin } from '#proxy/process/admin.ts';
+import { build } from '#proxy/process/build.ts';
+import { watchClockJumps } from '#proxy/process/clock-jumps.ts';
+import { watchDescriptors } from '#proxy/process/descriptors.ts';
+import { SettingsError } from '#proxy/process/flags.ts';
+import type { Log } from '#proxy/process/log.ts';
+import { createLogger } from '#proxy/process/logger.ts';
+import { createMetrics, type Metrics } from '#proxy/process/metrics.ts';
+import { accessLogSettings } from '#proxy/records/access-log-settings.ts';
+import { manageCache } from '#proxy/runtime/cache.ts';
+import {
+  crashThread,
+  describeMemory,
+  describeOperator,
+  describeThreads,
+  describeUnits,
+  describeRequest,
+} from '#proxy/runtime/debug.ts';
+import { registerEasegressMetrics } from '#proxy/runtime/easegress-metrics.ts';
+import { registerLimitMetrics } from '#proxy/runtime/fleet-limits.ts';
+import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/runtime-metrics.ts';
+import type { Runtime } from '#proxy/runtime/runtime.ts';
+import { startServing } from '#proxy/runtime/serving.ts';
+import { handOverData, manageSharedData } from '#proxy/runtime/shared-data.ts';
+import { registerDemandMetrics } from '#proxy/runtime/thread-parts.ts';
+import { answerAboutRequests } from '#proxy/sample/questions.ts';
+import type { ProxySettings } from '#proxy/settings.ts';
+import { fileSource } from '#proxy/sources/file.ts';
+import { type Freshness, openFreshness } from '#proxy/sources/freshness.ts';
+import type { UnitSink, UnitSource } from '#proxy/sources/source.ts';
+import type { ProxySelf } from '#proxy/sources/stream-conversation.ts';
+import { StreamSource, streamSource } from '#proxy/sources/stream.ts';
+import { proxyTracingOf } from '#proxy/tracing-settings.ts';
+import { registerSpanMetrics } from '#proxy/tracing/span-metrics.ts';
+import type { MainPart, ProxyFeature } from './feature.ts';
+
+export interface ProxyOptions {
+  /** Default: the operator that the settings name. */
+  readonly source?: (settings: ProxySettings, log: Log) => UnitSource;
+  readonly features: readonly ProxyFeature[];
+  /** What the source talks to. Default: the runtime. */
+  readonly sink?: (runtime: Runtime) => UnitSink;
+  /** A further reason why /readyz fails. */
+  readonly notReady?: (runtime: Runtime) => string | null;
+  readonly hooks?: RequestHooks;
+  readonly log?: Log;
+  /** The operator in the same process reports rejected units, so they are not logged here. */
+  readonly tellsRejections?: boolean;
+  /** Registers the debug pages and metrics of other components in the process. */
+  readonly pages?: (admin: Admin, metrics: Metrics) => void | Promise<void>;
+  /** Data threads keep ending. Default: the process ends. */
+  readonly fatal?: (error: Error) => void;
+}
+
+export interface Proxy extends AsyncDisposable {
+  readonly log: Log;
+  readonly metrics: Metrics;
+  readonly admin: Admin;
+  readonly runtime: Runtime;
+  /** Accepts for the grace period, then lets requests end until the deadline. */
+  drain(): Promise<void>;
+}
+
+/** Resolves once the admin pages and the units from disk are served, without waiting for the operator. */
+export async function startProxyWith(settings: ProxySettings, options: ProxyOptions): Promise<Proxy> {
+  await using run = new AsyncDisposableStack();
+  const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
+  if (settings.otel?.unused.length) {
+    const remedy = 'docs/tracing.md lists those that are read; most need OTEL_TRACES_EXPORTER=otlp';
+    log.warn({ variables: settings.otel.unused, remedy }, 'variables of OpenTelemetry have no effect');
+  }
+  for (const reason of settings.otel?.mistakes ?? []) log.warn({ reason }, 'an export of OpenTelemetry is off');
+  const metrics = createMetrics(log);
+  run.use(watchClockJumps({ metrics, log }));
+  let taken = (): string | null => 'loading units from the state folder';
+  // Start this first, so that a liveness probe does not kill a process that starts slowly.
+  const admin = run.use(
+    await startAdmin({
+      address: settings.admin,
+      debugPort: settings.debugPort,
+      metrics,
+      log,
+      notReady: () => taken(),
+    }),
+  );
+  const serving = await startServing(
+    {
+      ...settings,
+      ...accessLogSettings(settings),
+      tracing: proxyTracingOf(settings, settings.name),
+      ...(options.hooks === undefined ? {} : { hooks: options.hooks }),
+      ...(options.tellsRejections === true ? { tellsRejections: true } : {}),
+    },
+    log,
+    options.fatal ?? endProcess(log),
+    options.features.flatMap(({ thread }) => thread ?? []),
+  );
+  const runtime = run.use(serving.runtime);
+  const added: MainPart[] = [];
+  for (const { start } of options.features)
+    if (start !== undefined) added.push(await start({ settings, serving, metrics, log, run }));
+  const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;
+  taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? addedNotReady();
+  registerMetrics(metrics, serving);
+  if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
+  registerTlsMetrics(metrics, serving.series);
+  registerSpanMetrics(metrics, serving.series);
+  registerLimitMetrics(metrics, runtime.memory.budgets);
+  registerDemandMetrics(metrics, serving.parts);
+  answerAboutRequests(runtime, metrics);
+  run.use(manageCache(serving, { log, metrics }));
+  run.use(manageSharedData(serving, { metrics, admin }));
+  run.use(watchDescriptors({ log, clients: serving.clients }));
+  admin.debug('units', (query) => describeUnits(runtime, query));
+  admin.debug('fleet', () => runtime.fleet.states());
+  admin.debug('live', () => runtime.states.collect());
+  admin.debug('threads', () => describeThreads(runtime));
+  admin.debug('memory', () => describeMemory(runtime, settings.threads > 0));
+  // Without data threads it would end the process.
+  if (settings.threads > 0) admin.action('crash-thread', () => crashThread(runtime));
+  admin.debug('explain', (query) => describeRequest(runtime, settings.portOffset, query));
+  await options.pages?.(admin, metrics);
+  const source = run.use(options.source?.(settings, log) ?? sourceOf(settings, log, added));
+  if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
+  await source.start(options.sink?.(runtime) ?? runtime);
+  log.info({ proxy: settings.name, admin: admin.port, threads: settings.threads, build }, 'proxy has started');
+
+  const parts = run.move();
+  return {
+    log,
+    metrics,
+    admin,
+    runtime,
+    async drain() {
+      await runtime.drain(settings.grace, settings.deadline, settings.readyUntil);
+      await handOverData(serving.sharedData);
+    },
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+/** How old what is served may be: known from the start, whether an operator answers or not. */
+async function followOperator(
+  source: StreamSource,
+  { stateDir: dir }: ProxySettings,
+  { log, metrics, admin }: Pick<Proxy, 'log' | 'metrics' | 'admin'>,
+): Promise<Freshness> {
+  const timer = (ms: number, fn: () => void): (() => void) => {
+    const running = setTimeout(fn, ms).unref();
+    return () => clearTimeout(running);
+  };
+  const freshness = await openFreshness({ dir, wallClock: () => Date.now(), timer, log });
+  source.onStep = (inStep) => freshness.step(inStep);
+  registerStreamMetrics(metrics, source, freshness);
+  admin.debug('operator', () => describeOperator(source, freshness));
+  return freshness;
+}
+
+function sourceOf(settings: ProxySettings, log: Log, added: readonly MainPart[]): UnitSource {
+  if (settings.units !== '') return fileSource(settings.units, log);
+  if (settings.operator.length === 0) throw new SettingsError('one of --operator and --units is needed');
+  if (settings.tokenFile === '') throw new SettingsError('--operator needs --token-file');
+  if (settings.ca === '' && settings.caFile === '') throw new SettingsError('--operator needs --ca-file or --ca');
+  return streamSource({
+    addresses: settings.operator,
+    serverName: operatorName,
+    readCa: async () => (settings.ca === '' ? readFile(settings.caFile, 'utf8') : settings.ca),
+    ...added.find((part) => part.connection !== undefined)?.connection,
+    readToken: () => readFile(settings.tokenFile, 'utf8'),
+    self: proxySelf(settings.name),
+    log,
+  });
+}
+
+function proxySelf(name: string): ProxySelf {
+  return { name, build, unitKinds: Object.keys(unitKinds), filterKinds: [...filterKinds] };
+}
+
+function endProcess(log: Log): (error: Error) => void {
+  return (error) => {
+    log.error({ err: error }, 'data threads keep crashing; exiting');
+    process.exit(1);
+  };
+}
